@@ -96,7 +96,7 @@ module.exports = {
       name: 'nats-stands-apart',
       comment: 'Who does not import rearguard/nats loads nothing of it, not even types.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/nats(/|\\.ts$)|^src/command/host-command\\.ts$' },
+      from: { path: '^src/', pathNot: '^src/nats(/|\\.ts$)|^src/command/' },
       to: { path: '^src/nats/|node_modules/@nats-io/|^@nats-io/' },
     },
     {

@@ -17,9 +17,6 @@ import { HELP, type ManyMachinesOptions, readOptions } from './options.js';
 import { findServer, type Server } from './server.js';
 
 const KILL_AFTER_FILES = 200;
-const NO_SERVER = `many machines: found no nats-server on this machine.
-To download one without installing it (on Debian), run: npm run nats:server
-To use another one, set NATS_URL=nats://… or NATS_SERVER_BIN=/path/to/nats-server`;
 
 /** The scheduler. It yields the files from index `from` on, so that a restarted controller continues where the last one stopped. */
 async function* filesFrom(from: number, root: string, notes: WalkNotes): AsyncGenerator<string> {
@@ -91,10 +88,7 @@ async function main(args: string[]): Promise<number> {
     return 0;
   }
   const server = await findServer();
-  if (!server) {
-    console.error(NO_SERVER);
-    return 1;
-  }
+  if (!server) return 1;
   console.error(
     `${options.hosts} hosts × ${options.workers} workers, with ${server.origin} NATS server at ${server.url}`,
   );

@@ -9,7 +9,7 @@ const MAX = 64;
 export const HELP = `Usage: node build/examples/many-machines/main.js [PATH] [options]
 
 Lists duplicate files in a folder, like npm start, but on many machines: a NATS
-server stores the tasks and results, and host processes run the workers.
+server stores the results, and host processes run the workers.
 
 Uses the server at NATS_URL. Without NATS_URL, starts a server: NATS_SERVER_BIN,
 nats-server on the PATH, or the one that npm run nats:server has downloaded.

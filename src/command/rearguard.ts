@@ -7,7 +7,8 @@ const HELP = `rearguard COMMAND
 
   run WORKER [FILE…]  solves tasks, one a line, from files or standard input
   journal FILE        tells what a journal of run holds
-  host                serves a run of natsPool with the workers of this machine
+  host                lends the workers of this machine to a pool over NATS
+  server              starts a nats-server for a first try
 
 rearguard COMMAND --help tells more, rearguard --version prints the version.`;
 
@@ -16,6 +17,7 @@ const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<voi
   run: async (args) => (await import('./run/run-command.js')).runCommand(args),
   journal: async (args) => (await import('./journal/journal-command.js')).journalCommand(args),
   host: async (args) => (await import('./host-command.js')).hostCommand(args, 'rearguard host'),
+  server: async (args) => (await import('./server/server-command.js')).serverCommand(args),
 };
 
 const [name, ...args] = process.argv.slice(2);

@@ -1,7 +1,7 @@
 import process from 'node:process';
-import { describeThrown } from '../../errors/describe-thrown.js';
-import { OptionError, RearguardError, SpawnError } from '../../errors/error-classes.js';
+import { RearguardError, SpawnError } from '../../errors/error-classes.js';
 import { UsageError } from '../../runtime/node/command-line.js';
+import { printFailure } from '../print-failure.js';
 import { RUN_HELP, readRunArguments } from './run-arguments.js';
 
 /** `rearguard run`: solves tasks, and sets the exit code of the process. */
@@ -14,9 +14,7 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   } catch (thrown) {
     // What the reader of the tasks throws arrives as the cause of a SourceError.
     const error = thrown instanceof RearguardError && thrown.cause instanceof UsageError ? thrown.cause : thrown;
-    const isUsage = error instanceof UsageError || error instanceof OptionError;
-    const text = isUsage || error instanceof RearguardError ? error.message : describeThrown(error);
-    process.stderr.write(`rearguard run: ${text}\n${isUsage ? 'Try rearguard run --help\n' : ''}`);
-    process.exitCode = isUsage || error instanceof SpawnError ? 2 : 1;
+    const code = printFailure('rearguard run', error);
+    process.exitCode = error instanceof SpawnError ? 2 : code;
   }
 }

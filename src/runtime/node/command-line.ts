@@ -83,3 +83,19 @@ export function windowOf(text: string | undefined): { size: number; withinMs: nu
   const [size, time] = text.split(/,(.*)/);
   return { size: wholeNumber('window', size, 1) as number, withinMs: duration('window', time) };
 }
+
+/** Where a server listens. */
+export interface ListenAddress {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** `:8080`, `8080`, `0.0.0.0:8080`, `[::]:8080`. Without an address, only this machine can connect. */
+export function listenAddress(option: string, text: string | undefined): ListenAddress | undefined {
+  if (text === undefined) return undefined;
+  const [, v6, name, port] = /^(?:(?:\[([^\]]+)\]|([\w.-]+))?:)?(\d+)$/.exec(text) ?? [];
+  if (Number(port) <= 65_535) return { address: v6 ?? name ?? '127.0.0.1', port: Number(port) };
+  throw new UsageError(
+    `--${option} must be :PORT or ADDRESS:PORT, with a port from 0 to 65535: got ${JSON.stringify(text)}`,
+  );
+}
