@@ -7,6 +7,7 @@
  */
 
 export type { HostPhase, HostStatus, WorkerHost } from './nats/host/host-types.js';
+export { ConnectionError, ReplacedError, ServerVersionError } from './nats/nats-errors.js';
 export { natsPool } from './nats/nats-pool.js';
 export type {
   NatsConnect,
@@ -16,4 +17,3 @@ export type {
   WhenLeft,
 } from './nats/options/nats-options.js';
 export { serveWorkers } from './nats/serve-workers.js';
-export { ConnectionError, ReplacedError, ServerVersionError } from './nats/store/connection-errors.js';

@@ -11,4 +11,4 @@ export {
 } from '@nats-io/jetstream';
 export { Kvm } from '@nats-io/kv';
 export { Objm } from '@nats-io/obj';
-export { connect, createInbox, credsAuthenticator, millis, nanos, nuid } from '@nats-io/transport-node';
+export { connect, createInbox, credsAuthenticator, headers, millis, nanos, nuid } from '@nats-io/transport-node';

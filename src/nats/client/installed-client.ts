@@ -28,3 +28,4 @@ export const credsAuthenticator: typeof Transport.credsAuthenticator = transport
 export const millis: typeof Transport.millis = transport.millis;
 export const nanos: typeof Transport.nanos = transport.nanos;
 export const nuid: typeof Transport.nuid = transport.nuid;
+export const headers: typeof Transport.headers = transport.headers;

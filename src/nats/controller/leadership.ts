@@ -1,5 +1,5 @@
 import type { KV } from '@nats-io/kv';
-import { ReplacedError } from '../store/connection-errors.js';
+import { ReplacedError } from '../nats-errors.js';
 import { REQUEST_MS } from '../store/run-streams.js';
 import { isMissing, isTransient, isWrongSequence, pause } from '../store/transient-errors.js';
 import { type ConsumedPosition, NOTHING_TAKEN } from './ack-floor.js';

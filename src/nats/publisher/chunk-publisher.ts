@@ -1,5 +1,5 @@
 import type { JetStreamClient } from '@nats-io/jetstream';
-import { asConnectionError, ReplacedError } from '../store/connection-errors.js';
+import { asConnectionError, ReplacedError } from '../nats-errors.js';
 import { REQUEST_MS, type Store } from '../store/run-streams.js';
 import { isTransient, isWrongSequence, pause } from '../store/transient-errors.js';
 import { GoBackN, UnexpectedSequence } from './go-back-n.js';

@@ -1,9 +1,9 @@
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { connect } from '#nats-client';
 import { describeThrown } from '../../errors/describe-thrown.js';
+import { checkServerVersion } from '../broker/server-version.js';
+import { ConnectionError } from '../nats-errors.js';
 import type { NatsConnect } from '../options/nats-options.js';
-import { ConnectionError } from './connection-errors.js';
-import { checkServerVersion } from './server-version.js';
 
 /** An open connection to NATS. */
 export interface Connected {

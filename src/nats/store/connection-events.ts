@@ -1,6 +1,6 @@
 import type { NatsConnection } from '@nats-io/transport-node';
 import { onAbort } from '../../interop/abort-listeners.js';
-import { ConnectionError } from './connection-errors.js';
+import { ConnectionError } from '../nats-errors.js';
 
 export interface ConnectionEvents {
   lost?(): void;

@@ -1,6 +1,6 @@
 import type { ObjectStore } from '@nats-io/obj';
+import { ConnectionError } from '../nats-errors.js';
 import { type Cursor, pack, unpack } from './chunk-messages.js';
-import { ConnectionError } from './connection-errors.js';
 
 /** Larger payloads go through the object store. */
 const MAX_MESSAGE_BYTES = 512 * 1024;

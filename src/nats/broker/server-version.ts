@@ -1,7 +1,8 @@
-import { ServerVersionError } from './connection-errors.js';
+import { ServerVersionError } from '../nats-errors.js';
 
 /** Minimum version of the server. Earlier ones lose acknowledged tasks after a crash. */
 export const LEAST_VERSION = '2.10.27';
+const NEWEST_TESTED = '2.15';
 
 /**
  * Checks that the server is recent enough.
@@ -12,7 +13,7 @@ export function checkServerVersion(version: string, server: string): void {
   if (!isOlder(version, LEAST_VERSION)) return;
   throw new ServerVersionError(
     version,
-    `nats-server ${version} at ${server} is too old: it can lose tasks when it crashes; use ${LEAST_VERSION} or later`,
+    `nats-server ${version} at ${server} is too old: it can lose tasks when it crashes; use ${LEAST_VERSION} or later (tested: ${LEAST_VERSION} to ${NEWEST_TESTED})`,
   );
 }
 

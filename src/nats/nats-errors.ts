@@ -1,5 +1,5 @@
-import { describeThrown } from '../../errors/describe-thrown.js';
-import { RearguardError } from '../../errors/error-classes.js';
+import { describeThrown } from '../errors/describe-thrown.js';
+import { RearguardError } from '../errors/error-classes.js';
 
 /** No NATS server could be reached or used: the address is wrong, the credentials were refused, JetStream is off, or a permission is missing. `cause` is the error of the NATS client. */
 export class ConnectionError extends RearguardError {

@@ -1,0 +1,95 @@
+import type { Msg, MsgHdrs } from '@nats-io/transport-node';
+import type { Reply, StreamFault } from '../../contract/broker.js';
+import type { Session } from './session.js';
+import { type ApiError, faultOf, NO_ANSWER, NO_RESPONDERS } from './stream-faults.js';
+
+/** Time is counted in ticks, so that an event loop that was blocked does not blame the server. */
+const TICK_MS = 250;
+const TIMEOUT_MS = 1_500;
+/** A request waits longer by the time that the bytes before it take on a slow line. */
+const SLOW_BYTES_PER_MS = 2_000;
+
+interface Pending {
+  readonly subject: string;
+  readonly bytes: number;
+  readonly reply: Reply<never>;
+  leftMs: number;
+}
+
+/** Requests to JetStream. Unlike those of the client they can be given up, and they fail as soon as the connection is lost. */
+export class JetStreamRequests {
+  private readonly session: Session;
+  private readonly inbox: string;
+  private readonly pending = new Map<number, Pending>();
+  private pendingBytes = 0;
+  private lastId = 0;
+  private hasSucceeded = false;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(session: Session) {
+    this.session = session;
+    this.inbox = `${session.inbox()}.`;
+    const advice = 'set inboxPrefix of the connection to a prefix that this user may subscribe to';
+    session.subscribe(`${this.inbox}*`, (message) => this.receive(message), advice);
+  }
+
+  /** Calls a method of the JetStream API. */
+  call<V>(method: string, body: object | undefined, reply: Reply<V>): void {
+    this.send(`$JS.API.${method}`, body ? JSON.stringify(body) : '', undefined, reply);
+  }
+
+  send<V>(subject: string, data: Uint8Array | string, headers: MsgHdrs | undefined, reply: Reply<V>): void {
+    const { state } = this.session;
+    if (state === 'closed') return;
+    const id = ++this.lastId;
+    this.pendingBytes += data.length;
+    const leftMs = state === 'connected' ? TIMEOUT_MS + this.pendingBytes / SLOW_BYTES_PER_MS : 0;
+    this.pending.set(id, { subject, bytes: data.length, reply, leftMs });
+    this.timer ??= setInterval(() => this.tick(), TICK_MS);
+    const inbox = this.inbox + id;
+    this.session.publish(subject, data, headers ? { reply: inbox, headers } : { reply: inbox });
+  }
+
+  /** Fails the oldest request to a subject. Returns whether there was one. */
+  refuse(subject: string, message: string): boolean {
+    const found = [...this.pending].find(([, request]) => request.subject === subject);
+    if (found) this.take(found[0])?.({ kind: 'refused', message });
+    return found !== undefined;
+  }
+
+  failAll(fault: StreamFault): void {
+    for (const id of [...this.pending.keys()]) this.take(id)?.(fault);
+  }
+
+  /** Gives up all requests without a reply. */
+  clear(): void {
+    this.pending.clear();
+    clearInterval(this.timer);
+    this.timer = undefined;
+  }
+
+  private receive(message: Msg): void {
+    const reply = this.take(Number(message.subject.slice(this.inbox.length)));
+    if (!reply) return;
+    if (message.data.length === 0) return reply(NO_RESPONDERS);
+    const answer = message.json<{ error?: ApiError }>();
+    if (answer.error) return reply(faultOf(answer.error, this.hasSucceeded));
+    this.hasSucceeded = true;
+    reply(undefined, answer as never);
+  }
+
+  private tick(): void {
+    if (this.pending.size === 0) return this.clear();
+    for (const [id, request] of [...this.pending]) {
+      request.leftMs -= TICK_MS;
+      if (request.leftMs < 0) this.take(id)?.(NO_ANSWER);
+    }
+  }
+
+  private take(id: number): Reply<never> | undefined {
+    const request = this.pending.get(id);
+    this.pending.delete(id);
+    this.pendingBytes -= request?.bytes ?? 0;
+    return request?.reply;
+  }
+}

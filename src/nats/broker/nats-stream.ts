@@ -1,0 +1,72 @@
+import { headers } from '#nats-client';
+import type { BrokerStream, Reply, StreamInfo } from '../../contract/broker.js';
+import type { JetStreamRequests } from './jetstream-requests.js';
+
+interface InfoAnswer {
+  readonly created: string;
+  readonly config: { readonly max_bytes: number };
+  readonly state: { readonly first_seq: number; readonly last_seq: number; readonly consumer_count: number };
+}
+
+const infoOf = ({ created, config, state }: InfoAnswer): StreamInfo => ({
+  created,
+  first: state.first_seq,
+  last: state.last_seq,
+  maxBytes: config.max_bytes,
+  readers: state.consumer_count,
+});
+
+const mapped =
+  <A, V>(reply: Reply<V>, map: (answer: A) => V): Reply<A> =>
+  (...[fault, answer]) =>
+    fault ? reply(fault) : reply(undefined, map(answer));
+
+const nothing = (): undefined => undefined;
+
+/** A stream of JetStream, in files. When it is full it refuses new messages. */
+export function natsStream(requests: JetStreamRequests, name: string, subject: string): Omit<BrokerStream, 'follow'> {
+  const info: BrokerStream['info'] = (reply) => requests.call(`STREAM.INFO.${name}`, undefined, mapped(reply, infoOf));
+
+  const add: BrokerStream['create'] = ({ replicas, maxBytes }, reply) => {
+    const config = {
+      name,
+      subjects: [subject],
+      storage: 'file',
+      retention: 'limits',
+      discard: 'new',
+      max_bytes: maxBytes,
+      num_replicas: replicas,
+    };
+    requests.call<InfoAnswer>(`STREAM.CREATE.${name}`, config, (...[fault, answer]) => {
+      if (!fault) return reply(undefined, infoOf(answer));
+      if (fault.kind === 'unavailable') return reply(fault);
+      // Somebody else may have been faster, and has taken the name or the room.
+      const failure = fault.kind === 'conflict' ? { ...fault, kind: 'unavailable' as const } : fault;
+      info((...[again, found]) => (again ? reply(failure) : reply(undefined, found)));
+    });
+  };
+
+  return {
+    name,
+    info,
+    // Look first: the server would ask for the room of a stream that exists a second time.
+    create: (limits, reply) =>
+      info((...answer) => (answer[0]?.kind === 'missing' ? add(limits, reply) : reply(...answer))),
+    append(bytes, after, reply) {
+      const expected = after === undefined ? undefined : headers();
+      expected?.set('Nats-Expected-Last-Sequence', String(after));
+      requests.send(
+        subject,
+        bytes,
+        expected,
+        mapped(reply, ({ seq }: { seq: number }) => seq),
+      );
+    },
+    purge(before, reply) {
+      // To the server, 0 means everything, and to some versions 1 does too.
+      if (before <= 1) info(mapped(reply, nothing));
+      else requests.call(`STREAM.PURGE.${name}`, { seq: before }, mapped(reply, nothing));
+    },
+    delete: (reply) => requests.call(`STREAM.DELETE.${name}`, undefined, mapped(reply, nothing)),
+  };
+}

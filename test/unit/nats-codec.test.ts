@@ -1,0 +1,57 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { decode, encode } from '../../src/nats/protocol/codec.js';
+
+const copy = <V>(value: V): V => decode(encode(value)) as V;
+
+function movedAway(): Uint8Array {
+  const view = new Uint8Array(4);
+  structuredClone(view, { transfer: [view.buffer] });
+  return view;
+}
+
+describe('a value that travels to another machine', () => {
+  it('arrives as its clone', () => {
+    const all = {
+      withBigInt: true,
+      withDate: true,
+      withMap: true,
+      withSet: true,
+      withTypedArray: true,
+      withSparseArray: true,
+      withBoxedValues: true,
+    };
+    fc.assert(fc.property(fc.anything(all), (value) => void expect(copy(value)).toEqual(structuredClone(value))));
+  });
+
+  it.each([16, 1_000, 100_000])('has a buffer of its own for each view of %i bytes', (size) => {
+    const { buffer } = Uint8Array.from({ length: size + 64 }, (_, n) => n);
+    const views = copy([
+      Buffer.from(buffer, 8, size),
+      new Float64Array(buffer, 8, size / 8),
+      new DataView(buffer, 8, size),
+    ]);
+    expect(views.map((view) => view.constructor)).toEqual([Uint8Array, Float64Array, DataView]);
+    for (const view of views) expect(Buffer.from(view.buffer).equals(Buffer.from(buffer, 8, size))).toBe(true);
+  });
+
+  it('keeps cycles, and what it refers to twice', () => {
+    const view = new Uint8Array(3);
+    const list: unknown[] = [view, view];
+    list.push(list);
+    const arrived = copy(list);
+    expect(arrived[0]).toBe(arrived[1]);
+    expect(arrived[2]).toBe(arrived);
+  });
+
+  it.each([
+    ['a function', () => 1],
+    ['shared memory', new SharedArrayBuffer(4)],
+    ['a view of shared memory', new Int32Array(new SharedArrayBuffer(4))],
+    ['a buffer that was moved away', movedAway()],
+    ['a Blob', new Blob(['a'])],
+    ['compiled code', new WebAssembly.Module(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0))],
+  ])('is refused if it has %s', (_what, part) => {
+    expect(() => encode([{ part }, 1])).toThrow(expect.objectContaining({ name: 'DataCloneError' }));
+  });
+});
