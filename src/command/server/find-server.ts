@@ -5,7 +5,7 @@ import { delimiter, isAbsolute, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { RearguardError } from '../../errors/error-classes.js';
-import { checkServerVersion, LEAST_VERSION } from '../../nats/store/server-version.js';
+import { checkServerVersion, LEAST_VERSION } from '../../nats/broker/server-version.js';
 
 const RELEASES = 'https://github.com/nats-io/nats-server/releases';
 const VERSION_MS = 10_000;
