@@ -65,6 +65,26 @@ export interface TaskOptions<T = unknown> {
    * {@includeCode ../../examples/guides/duplicates.ts}
    */
   readonly id?: string | undefined;
+  /**
+   * A finite number. Of the waiting calls of a solver, those with a higher priority run first. One level is worth one
+   * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
+   */
+  readonly priority?: number | undefined;
+  /**
+   * Milliseconds before the task may start, from 0. Meanwhile it counts as queued and against `maxQueue`, and `close`
+   * waits for it. Its `key`, `id` and `priority` apply once the delay is over. Default 0.
+   *
+   * @example
+   * {@includeCode ../../examples/guides/urgent-and-later.ts}
+   */
+  readonly delay?: number | undefined;
+  /** The label of the hosts that may run the task. Works like `SolveOptions.on`. Default: any host. */
+  readonly on?: string | undefined;
+  /**
+   * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error. Of calls
+   * with the same `id`, only the one that is executed gets reports. Default: reports are dropped.
+   */
+  readonly onProgress?: { receive(value: unknown): void }['receive'] | undefined;
 }
 
 /** Options of `Pool.profile`. */
@@ -212,7 +232,7 @@ export class Pool<T, R> implements AsyncDisposable {
    *
    * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
    * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
-   * @param options - cancellation, transfer, time limit, retries, key, affinity and id.
+   * @param options - cancellation, transfer, time limit, retries, key, affinity, id, priority, delay, label and progress.
    * @returns a promise of the result. It rejects with one of these:
    * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
@@ -221,7 +241,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
    * - `OptionError`: an option is unknown or invalid.
-   * - the reason of the signal, or what `retry.when` or `retry.delay` threw.
+   * - the reason of the signal, or what `retry.when`, `retry.delay` or `onProgress` threw.
    *
    * Results of child tasks are not returned.
    * @example
@@ -230,9 +250,12 @@ export class Pool<T, R> implements AsyncDisposable {
   run(task: T, options?: TaskOptions<T>): Promise<R> {
     return new Promise<R>((resolve, reject) => {
       const checked = options === undefined ? NO_OPTIONS : this.check(options);
-      const { solver, signal, transfer = [], timeout, retry } = checked;
-      const inContext = retry && captureContext();
+      const { solver, signal, transfer = [], timeout, retry, delay, on, onProgress } = checked;
+      const inContext = (retry ?? onProgress) && captureContext();
       this.core.call(task, {
+        delay,
+        label: on,
+        progress: onProgress && ((value) => inContext?.(() => onProgress(value))),
         solver,
         signal,
         transfer,

@@ -1,7 +1,10 @@
 import type { Marks } from '../contract/task.js';
 import { NO_KEY } from '../queue/key-and-priority.js';
 
-/** Returns the marks of a `run()` call; undefined if it has no key, affinity or id. */
-export function callMarks({ key = NO_KEY, affinity, id }: Partial<Marks>): Marks | undefined {
-  return key === NO_KEY && affinity === undefined && id === undefined ? undefined : { key, priority: 0, affinity, id };
+type CallOptions = { readonly [K in keyof Marks]?: Marks[K] | undefined };
+
+/** Returns the marks of a `run()` call; undefined if it has no key, priority, affinity or id. */
+export function callMarks({ key = NO_KEY, priority = 0, affinity, id }: CallOptions): Marks | undefined {
+  const isRouted = key !== NO_KEY || affinity !== undefined || id !== undefined;
+  return isRouted || priority !== 0 ? { key, priority, affinity, id, isRouted } : undefined;
 }

@@ -62,12 +62,13 @@ export function streamFrom<T, R>(
 ): (to: Destination) => FeedRequest {
   const { resultCapacity, maxAttempts, timeout, retry, rerun, transferTask, signal, ordered, key, priority, total } =
     options;
-  const { perKey, affinity } = options;
+  const { perKey, affinity, onProgress } = options;
+  const timeoutOf = typeof timeout === 'function' ? timeout : undefined;
   // With a journal, the id is the name of a task in the file.
   const id = options.journal ? undefined : options.id;
   const routing = (perKey ?? affinity ?? id) && routingOf(options);
   const queue = { ranked: priority !== undefined, keyed: key !== undefined, ordered, routing };
-  const marks = markTasks<T>({ key, priority, affinity, id });
+  const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf });
   const stream = { scheduler, open, options } as unknown as KeptStream;
   const begin = (options.journal as StreamJournal | undefined)?.follow(stream);
   return ({ inContext, isMission, ended, ...consumer }) => {
@@ -81,7 +82,10 @@ export function streamFrom<T, R>(
       resultCapacity,
       total,
       maxAttempts,
-      timeout,
+      timeout: typeof timeout === 'number' ? timeout : undefined,
+      marksTimeouts: timeoutOf !== undefined,
+      label: options.on,
+      progress: onProgress && ((value, task) => inContext(() => onProgress(value, task as T))),
       // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
       rerun: consumer.wanted === 'outcomes' || id ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),

@@ -40,6 +40,8 @@ export interface BatchContext<T = unknown> extends Pick<TaskContext, 'aborted' |
    * @throws RangeError: the window has no such position. Error: the window is already settled.
    */
   enqueue(task: T, parent: number): void;
+  /** Reports progress for every task of the window, like `TaskContext.report`. */
+  report(value: unknown): void;
 }
 
 /**

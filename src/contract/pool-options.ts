@@ -444,8 +444,22 @@ export interface SolveOptions<T, R, P = R> {
    *
    * If memory can be shared with the workers, the time that a task with several results waits for its consumer does not
    * count.
+   *
+   * A function returns the limit of each task, child tasks included, or `undefined` for none. It is called once, when the
+   * task is queued. If it throws or returns anything else, the stream errors.
    */
-  readonly timeout?: number | undefined;
+  readonly timeout?: number | { limit(task: T): number | undefined }['limit'] | undefined;
+  /**
+   * Receives what running tasks pass to `TaskContext.report`, with the task. What it throws errors the stream. Default:
+   * reports are dropped.
+   */
+  onProgress?(value: unknown, task: T): void;
+  /**
+   * A label, such as `gpu`. In a pool over many machines, the tasks and their child tasks run only on hosts that have it
+   * among their `labels`. While there is none, they wait, and hold up no other tasks. A pool on one machine ignores it.
+   * Default: any host.
+   */
+  readonly on?: string | undefined;
   /**
    * Whether and how failed tasks are retried. What `delay` or `when` throws errors the stream. Default: failed tasks
    * are not retried.

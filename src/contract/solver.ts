@@ -50,6 +50,18 @@ export interface TaskContext<T = unknown> {
    * @throws Error: the task is already settled.
    */
   enqueue(task: T): void;
+  /**
+   * Reports progress: any value that can be cloned. It reaches `onProgress` of the call or the stream, before the outcome
+   * of this attempt. It does nothing once the task is settled or given up.
+   *
+   * **Backpressure** Up to 10 reports in a row are sent at once, then one every 50 ms, even from a loop that never
+   * awaits. A report that has to wait is replaced by the next one. The last one is always sent.
+   *
+   * @throws DOMException: `DataCloneError`, if the value cannot be cloned. If that shows only at the end, the attempt fails.
+   * @example
+   * {@includeCode ../../examples/guides/task-progress.ts}
+   */
+  report(value: unknown): void;
 }
 
 /**

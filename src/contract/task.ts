@@ -24,8 +24,12 @@ export interface KeyAndPriority {
 export interface Marks extends KeyAndPriority {
   readonly affinity?: unknown;
   readonly id?: string | undefined;
+  /** Of a call: it has a key, an affinity or an id. */
+  readonly isRouted?: boolean;
   /** What `window.by` returns. Only a window queue keeps it. */
   readonly group?: unknown;
+  /** What `timeout` returns, if it is a function. */
+  readonly timeout?: number | undefined;
 }
 
 /** Progress of a task that gives several results. */
@@ -52,8 +56,8 @@ export interface Task extends KeyAndPriority {
   readonly value: unknown;
   /** Maximum running time of one attempt in ms; `undefined`: no limit. */
   readonly timeout: number | undefined;
-  /** When the task was pulled or enqueued, in ms of the pool's clock. */
-  readonly queuedAt: number;
+  /** When the task was pulled or enqueued, or its delay was over, in ms of the pool's clock. */
+  queuedAt: number;
   /** When the current attempt was handed to a worker, in ms of the pool's clock. */
   leasedAt: number;
   /** The worker that had the task last, and the lease there. The task may have come back since. -1: none yet. */

@@ -4,18 +4,19 @@ import type { Loss } from '../link/link.js';
 import { encodeError } from '../wire/decode-registered-error.js';
 import { estimateBytes } from '../wire/estimate-bytes.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
-import type { OutcomesFrame, PartsFrame } from '../wire/worker-frames.js';
+import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../wire/worker-frames.js';
 import { CallCoalescer, type CallCoalescerConfig } from './call-coalescer.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
 import type { Command, PlanEvent } from './plan/model/events-and-commands.js';
-import { leasesByTag } from './plan/model/leases.js';
+import { leasesByTag, taskOf } from './plan/model/leases.js';
 import { isLimitedByBytes } from './plan/model/look-ahead.js';
 import { type FeedConfig, newPlanState, type PlanConfig, type PlanState } from './plan/model/plan-state.js';
 import { hasAbandoned, hasLeases, isQuiet, wantedWorkers } from './plan/model/running-totals.js';
 import { plan } from './plan/plan.js';
 import { hasAmpleRoom } from './plan/rules/batch-size.js';
+import { sharedWindow } from './plan/windows/window-events.js';
 import { RetryTimers } from './retry-timers.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
 import { TimeoutMonitor, type TimeoutMonitorConfig } from './timeout-monitor.js';
@@ -176,6 +177,14 @@ export class Dispatcher {
     this.apply({ type: 'parts', worker, runs, at: this.now() });
   }
 
+  /** Passes on what a task or a window reports, unless its attempt was given up. */
+  progress(worker: WorkerId, { lease, value }: ProgressFrame): void {
+    for (const each of sharedWindow(this.current, worker, lease)?.leases ?? [lease]) {
+      const task = taskOf(this.current.workers.get(worker), each);
+      if (task) this.callUserRule(task, (ports) => ports.progress?.(task, value));
+    }
+  }
+
   /** Handles the loss of a worker. `cells` is the content of its lease block, if it had one. */
   lost(worker: WorkerId, loss: Loss, cells: readonly RunningLease[] | undefined): void {
     const running = cells && leasesByTag(this.current.workers.get(worker), cells);
@@ -255,6 +264,7 @@ export class Dispatcher {
         const { task, reason } = command;
         return this.apply({ type: 'tasks-cancelled', feed: task.feed, indices: [task.index], reason, at: this.now() });
       }
+      case 'delay':
       case 'retry':
         return this.retries.wait(command.task, command.afterMs);
       case 'forget-retry':

@@ -24,6 +24,8 @@ export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over'> {
    * none. May throw: the feed then fails.
    */
   retryAfter(task: Task, thrown: unknown): number | undefined;
+  /** Receives what a running task reports. May throw: the feed then fails. */
+  progress?(task: Task, value: unknown): void;
   /** Every task has its outcome, and no more can come. */
   over(counts: Readonly<FeedCounters>): void;
   /** The feed cannot go on. */

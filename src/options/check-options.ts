@@ -2,13 +2,14 @@ import type { OpenPoolOptions, PoolOptions, SolveOptions, WorkerPoolOptions } fr
 import type { Scheduler } from '../contract/scheduler.js';
 import { OptionError } from '../errors/error-classes.js';
 import { type CheckedWorker, checkWorker } from './check-worker.js';
-import { checkAll, need, or, type Rules, reading, text, whole } from './option-rules.js';
+import { callable, checkAll, need, nonNegativeMs, or, type Rules, reading, text, whole } from './option-rules.js';
 import { type CheckedPoolOptions, poolRules } from './pool-option-rules.js';
 import { routingRules } from './routing-option-rules.js';
 import {
   type CheckedSolveOptions,
   type CheckedTaskOptions,
   checkCombination,
+  label,
   solveRules,
   taskRules,
 } from './solve-option-rules.js';
@@ -75,17 +76,21 @@ const OF_RESULTS = [
 
 const TASK_RULES = /* @__PURE__ */ taskRules<never>();
 const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
-const ROUTED_TASK_RULES = /* @__PURE__ */ (() => ({
+const ALL_TASK_RULES = /* @__PURE__ */ (() => ({
   ...TASK_RULES,
   key: value,
   affinity: value,
   id: or(text),
+  priority: or(need('a finite number', Number.isFinite)),
+  delay: or(nonNegativeMs),
+  on: or(label),
+  onProgress: or(callable()),
 }))();
 
-/** Each rule costs time in every call, so calls without a key, an affinity or an id are spared these three. */
+/** Each rule costs time in every call, so calls with only the common options are spared the others. */
 function rulesOfCall(options: object | undefined): typeof TASK_RULES {
-  if (options?.constructor !== Object) return ROUTED_TASK_RULES;
-  for (const name in options) if (!(name in TASK_RULES)) return ROUTED_TASK_RULES;
+  if (options?.constructor !== Object) return ALL_TASK_RULES;
+  for (const name in options) if (!(name in TASK_RULES)) return ALL_TASK_RULES;
   return TASK_RULES;
 }
 

@@ -39,6 +39,8 @@ export type CheckedSolveOptions<T, R> = Checked<
   | 'total'
   | 'journal'
   | 'id'
+  | 'on'
+  | 'onProgress'
 > & {
   /** `limit` is `Infinity` if the strategy is `buffer`. */
   readonly overflow: { readonly strategy: Overflow['strategy']; readonly limit: number };
@@ -78,6 +80,14 @@ const retry = <T>(): Rule<Retry<T>> =>
     when: or(callable<NonNullable<Retry<T>['when']>>()),
   });
 
+/** A time, or a function that returns one. The function is wrapped, so that what it returns is checked too. */
+const timeLimit =
+  <T>(): Rule<NonNullable<SolveOptions<T, unknown>['timeout']>> =>
+  (given, option) =>
+    typeof given === 'function' ? (task: T) => or(milliseconds)(given(task), option) : milliseconds(given, option);
+
+export const label: Rule<string> = need('a label, such as "gpu"', (given) => typeof given === 'string' && given);
+
 /**
  * Refuses options that are valid alone but not together.
  *
@@ -107,7 +117,7 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   signal: or(abortSignal),
   total: or(whole(0)),
   maxAttempts: or(whole(1), 3),
-  timeout: or(milliseconds),
+  timeout: or(timeLimit<T>()),
   retry: or(retry<T>()),
   ordered: or(flag, false),
   key: or(callable()),
@@ -118,6 +128,8 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   rerun: or(oneOf<Rerun>('skip', 'repeat', 'fail'), 'skip'),
   journal: or(need('a journal, such as fileJournal(path)', (given: { follow?: unknown } | null) => given?.follow)),
   id: or(callable()),
+  on: or(label),
+  onProgress: or(callable()),
 });
 
 /** Options of one task, with their defaults. */

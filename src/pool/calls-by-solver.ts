@@ -3,7 +3,7 @@ import type { RunCalls } from './run-calls.js';
 /**
  * The `run()` calls of a pool. Those of each solver are a feed of their own, so that a quick solver does not wait
  * behind the queue of a slow one, and each gets batches of its own size. Calls with a key, an affinity or an id
- * are another feed, so that other calls do not pay for their queue.
+ * are another feed, so that other calls do not pay for their queue. So are the calls for each label.
  */
 export class CallsBySolver {
   private readonly unnamed: RunCalls;
@@ -28,9 +28,11 @@ export class CallsBySolver {
     return pending;
   }
 
-  routedOf(solver: string | undefined): RunCalls {
-    if (!this.routed.has(solver)) this.routed.set(solver, this.create(solver, true));
-    return this.routed.get(solver) as RunCalls;
+  /** Returns the feed for calls that need a routing queue, or have a label. */
+  routedOf(solver: string | undefined, label: string | undefined, isRouted: boolean): RunCalls {
+    const name = label === undefined ? solver : JSON.stringify([solver, label, isRouted]);
+    if (!this.routed.has(name)) this.routed.set(name, this.create(solver, true));
+    return this.routed.get(name) as RunCalls;
   }
 
   of(solver: string | undefined): RunCalls {

@@ -48,6 +48,10 @@ export class OutcomeRelay implements FeedPorts {
     return this.request.retryAfter(task, thrown);
   }
 
+  progress(task: Task, value: unknown): void {
+    this.request.progress?.(value, task.value);
+  }
+
   deliver(
     worker: WorkerId,
     tasks: readonly Task[],

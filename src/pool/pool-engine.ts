@@ -188,11 +188,11 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const refused =
       abortedBy(call.signal) ?? this.refusal() ?? this.refuseSolver(call.solver) ?? this.callLimit.refusal();
     if (refused) return call.reject(refused.error);
-    const calls = call.marks ? this.calls.routedOf(call.solver) : this.calls.of(call.solver);
+    const isRouted = call.marks?.isRouted === true;
+    const label = call.label && this.stages.dispatcher.state.lanes && call.label;
+    const calls = isRouted || label ? this.calls.routedOf(call.solver, label, isRouted) : this.calls.of(call.solver);
     this.stages.observers.called(calls.feed, calls.next);
-    calls.add(value, marked, () =>
-      this.stages.queue(call.marks ? { ...FIFO, routing: this.stages.callRouting } : FIFO),
-    );
+    calls.add(value, marked, () => this.stages.queue(isRouted ? { ...FIFO, routing: this.stages.callRouting } : FIFO));
     this.callLimit.called();
   }
 

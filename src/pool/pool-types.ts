@@ -37,6 +37,12 @@ export interface FeedRequest {
   readonly total?: number | undefined;
   readonly maxAttempts: number;
   readonly timeout: number | undefined;
+  /** The marks of a task may give it a time limit. */
+  readonly marksTimeouts?: boolean;
+  /** The option `on`. */
+  readonly label?: string | undefined;
+  /** Receives what a task reports. May throw. */
+  readonly progress?: ((value: unknown, task: unknown) => void) | undefined;
   /** If undefined, a task may have only one result. */
   readonly rerun?: Rerun | undefined;
   /**

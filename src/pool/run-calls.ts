@@ -51,7 +51,7 @@ export class RunCalls {
   }
 
   add(value: unknown, call: Call, queue: () => TaskQueue): void {
-    if (this.count === 0) this.open(queue());
+    if (this.count === 0) this.open(queue(), call.label);
     const index = this.count++;
     const { signal, timeout, transfer } = call;
     this.sink.expect(index, signal ? this.signals.watch(call, signal, index) : call);
@@ -63,7 +63,8 @@ export class RunCalls {
       marks: call.marks && [call.marks],
       timeout,
       moves,
-      cancellable: signal !== undefined,
+      delay: call.delay,
+      cancellable: signal !== undefined || call.progress !== undefined,
       at: this.now(),
     });
   }
@@ -86,12 +87,13 @@ export class RunCalls {
     this.dispatcher.apply({ type: 'feed-cancelled', feed: this.feed, reason, at: this.now() });
   }
 
-  private open(queue: TaskQueue): void {
+  private open(queue: TaskQueue, label: string | undefined): void {
     this.dispatcher.open(
       {
         id: this.feed,
         solver: this.solver,
         queue,
+        label,
         window: 0,
         resultCapacity: Number.POSITIVE_INFINITY,
         maxAttempts: CALL_ATTEMPTS,
@@ -106,6 +108,13 @@ export class RunCalls {
         solver: this.solver,
         transferTask: (task) => this.sink.transferOf(task.index),
         marks: this.childMarks,
+        progress: ({ index }, value) => {
+          try {
+            this.sink.report(index, value);
+          } catch (error) {
+            this.cancel([index], error);
+          }
+        },
         fatal: () => undefined,
       },
     );

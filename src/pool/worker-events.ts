@@ -60,6 +60,7 @@ export class WorkerEvents implements CrewEvents {
       observers.workerReady(id);
       dispatcher.apply({ type: 'worker-ready', worker: id });
     } else if (frame.type === 'parts') dispatcher.parts(id, frame);
+    else if (frame.type === 'progress') dispatcher.progress(id, frame);
     else if (frame.type === 'returned') dispatcher.apply({ type: 'taken-back', worker: id, leases: frame.leases });
     else if (frame.type === 'outcomes') {
       membership.workerAnswered(id, frame.values.length, frame.ranMs);

@@ -5,12 +5,13 @@ import { OptionError } from '../errors/error-classes.js';
 /** The key of a task whose stream has no `key` option. */
 export const NO_KEY: unique symbol = Symbol('no key');
 
-/** The options that decide which of the waiting tasks goes first. */
+/** The options that are read once for each task, when it is queued. */
 export interface MarkOptions<T> {
   readonly key?: ((task: T) => unknown) | undefined;
   readonly priority?: ((task: T) => number) | undefined;
   readonly affinity?: ((task: T) => unknown) | undefined;
   readonly id?: ((task: T) => string) | undefined;
+  readonly timeout?: ((task: T) => number | undefined) | undefined;
 }
 
 /**
@@ -24,12 +25,15 @@ export function markTasks<T>({
   priority,
   affinity,
   id,
+  timeout,
 }: MarkOptions<T>): ((tasks: readonly T[]) => Marks[]) | undefined {
-  if (!key && !priority && !affinity && !id) return undefined;
+  if (!key && !priority && !affinity && !id && !timeout) return undefined;
   const mark = (task: T): Marks => ({ key: key ? key(task) : NO_KEY, priority: priority ? finite(priority(task)) : 0 });
-  if (!affinity && !id) return (tasks) => tasks.map(mark);
+  if (!affinity && !id && !timeout) return (tasks) => tasks.map(mark);
   return (tasks) =>
-    tasks.map((task) => Object.assign(mark(task), { affinity: affinity?.(task), id: id && text(id(task)) }));
+    tasks.map((task) =>
+      Object.assign(mark(task), { affinity: affinity?.(task), id: id && text(id(task)), timeout: timeout?.(task) }),
+    );
 }
 
 function text(id: string): string {

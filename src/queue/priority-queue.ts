@@ -99,7 +99,7 @@ export class PriorityQueue implements TaskQueue {
 
 const rankOf = ({ priority, queuedAt }: Task): number => priority * LEVEL_MS - queuedAt;
 
-function goesBefore(a: Task, b: Task): boolean {
+export function goesBefore(a: Task, b: Task): boolean {
   const first = rankOf(a);
   const second = rankOf(b);
   return first === second ? a.id < b.id : first > second;

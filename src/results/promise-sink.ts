@@ -9,8 +9,14 @@ export interface Call {
   reject(error: unknown): void;
   /** Name of its solver, if the workers have named solvers. */
   readonly solver?: string | undefined;
-  /** Set if the call has a key, an affinity or an id. */
+  /** Set if the call has a key, a priority, an affinity or an id. */
   readonly marks?: Marks | undefined;
+  /** Milliseconds until its task is queued. */
+  readonly delay?: number | undefined;
+  /** The option `on`. */
+  readonly label?: string | undefined;
+  /** Receives what its task reports. May throw. */
+  readonly progress?: ((value: unknown) => void) | undefined;
   /** Cancels the call when it is aborted. */
   readonly signal: AbortSignal | undefined;
   /** Objects that are transferred to the worker with the task. */
@@ -28,6 +34,8 @@ export interface PromiseSink extends ResultSink {
   /** Rejects a call whose task goes on. It stays pending, and its options apply, until the task has its outcome. */
   rejectEarly(index: number, reason: unknown): void;
   transferOf(index: number): TransferList;
+  /** Passes a report on to a call. Throws what its listener throws. */
+  report(index: number, value: unknown): void;
   /** Asks the retry rule of the call. If the rule throws, the call is rejected with that error. */
   retryAfter(task: Task, thrown: unknown): number | undefined;
   readonly pending: number;
@@ -57,7 +65,13 @@ export function promiseSink({ later, told }: CallSinkConfig): PromiseSink {
     expect(index, call) {
       calls.set(index, call);
     },
-    rejectEarly: (index, reason) => calls.get(index)?.reject(reason),
+    rejectEarly(index, reason) {
+      const call = calls.get(index);
+      if (!call) return;
+      calls.set(index, { ...call, progress: undefined });
+      call.reject(reason);
+    },
+    report: (index, value) => calls.get(index)?.progress?.(value),
     transferOf: (index) => calls.get(index)?.transfer ?? [],
     retryAfter(task, thrown) {
       try {

@@ -69,6 +69,13 @@ export interface PartsFrame {
   readonly runs: PartsRun[];
 }
 
+/** What a running task has reported. Its outcome follows later in the same channel. */
+export interface ProgressFrame {
+  readonly type: 'progress';
+  readonly lease: LeaseId;
+  readonly value: unknown;
+}
+
 /** Memory that a worker uses, in MiB. */
 export interface MemoryUse {
   readonly heapMb: number;
@@ -113,6 +120,7 @@ export type UpFrame =
   | { readonly type: 'failed'; readonly error: EncodedError }
   /** The worker gives these leases back. They were not begun and never will be. */
   | { readonly type: 'returned'; readonly leases: LeaseId[] }
+  | ProgressFrame
   | PartsFrame
   | OutcomesFrame
   /** `teardown` has ended, or failed with `error`. The thread then ends by itself. */

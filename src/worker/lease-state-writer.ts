@@ -90,6 +90,7 @@ export function trackedPost(
 
 /** The lease that a frame answers; undefined unless there is exactly one. */
 function onlyLease(frame: UpFrame): LeaseId | undefined {
+  if (frame.type === 'progress') return frame.lease;
   if (frame.type === 'parts') return frame.runs.length === 1 ? frame.runs[0]?.[0] : undefined;
   if (frame.type !== 'outcomes' || frame.values.length !== 1) return undefined;
   return typeof frame.leases === 'number' ? frame.leases : frame.leases[0];

@@ -3,6 +3,12 @@ import type { LeaseId } from '../contract/task.js';
 import type { WorkerInit } from '../wire/handshake.js';
 import type { TasksFrame } from '../wire/worker-frames.js';
 import { isAborted } from './lease-state-writer.js';
+import type { ProgressThrottle } from './progress-throttle.js';
+
+/** What a task needs of its worker. */
+export interface TaskWorker extends Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile'> {
+  openProgress(lease: LeaseId): ProgressThrottle;
+}
 
 /** A running task: the context that its solver gets, and the state that the runner keeps. One is made for each task, so most members are computed or created on demand. */
 export class RunningTask implements TaskContext {
@@ -11,24 +17,20 @@ export class RunningTask implements TaskContext {
   declare readonly place: number;
   declare readonly startedAt: number;
   declare children: unknown[] | undefined;
+  declare progress: ProgressThrottle | undefined;
   declare givenUp: { readonly reason: unknown } | undefined;
   declare private controller: AbortController | undefined;
   declare private settled: boolean;
   declare readonly frame: TasksFrame;
-  declare readonly worker: Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile'>;
+  declare readonly worker: TaskWorker;
 
   /** @param at - position of the task in the batch */
-  constructor(
-    frame: TasksFrame,
-    at: number,
-    worker: Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile'>,
-    place: number,
-    startedAt: number,
-  ) {
+  constructor(frame: TasksFrame, at: number, worker: TaskWorker, place: number, startedAt: number) {
     this.lease = frame.first + at;
     this.place = place;
     this.startedAt = startedAt;
     this.children = undefined;
+    this.progress = undefined;
     this.givenUp = undefined;
     this.controller = undefined;
     this.settled = false;
@@ -90,6 +92,15 @@ export class RunningTask implements TaskContext {
       }
       this.children ??= [];
       this.children.push(task);
+    };
+  }
+
+  /** Bound like `enqueue`. */
+  get report(): (value: unknown) => void {
+    return (value) => {
+      if (this.settled || this.givenUp) return;
+      this.progress ??= this.worker.openProgress(this.lease);
+      this.progress.report(value);
     };
   }
 

@@ -11,9 +11,10 @@ import { detectMultiResult } from './multi-result/detect-multi-result.js';
 import { MultiResultTasks } from './multi-result/multi-result-tasks.js';
 import { PartialResultBuffer } from './multi-result/partial-result-buffer.js';
 import { Outbox, type Post } from './outbox.js';
+import { ProgressThrottle } from './progress-throttle.js';
 import { RunningTasks } from './running-tasks.js';
 import { TaskClock } from './task-clock.js';
-import { RunningTask } from './task-context.js';
+import { RunningTask, type TaskWorker } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
 import { unwrapTransfer } from './transfer.js';
 
@@ -41,7 +42,7 @@ export class TaskRunner {
   private readonly clock: TaskClock;
   private readonly solve: Solve<unknown, unknown>;
   private readonly memory: (time: number) => MemoryUse | undefined;
-  private readonly welcome: WorkerInit;
+  private readonly welcome: TaskWorker;
   private readonly env: ThreadEnv;
   private readonly outbox: Outbox;
   private readonly parts: PartialResultBuffer;
@@ -50,7 +51,10 @@ export class TaskRunner {
 
   constructor(solve: Solve<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, post: Post, onIdle: () => void) {
     this.solve = solve;
-    this.welcome = welcome;
+    this.welcome = {
+      ...welcome,
+      openProgress: (lease) => new ProgressThrottle(env, (value) => post({ type: 'progress', lease, value })),
+    };
     this.backlog = new Backlog(welcome.claims, (lease) => this.aborted.delete(lease));
     this.env = env;
     this.memory = memoryGauge(welcome.reportsMemory, () => env.memory());
@@ -244,7 +248,7 @@ export class TaskRunner {
       places.put(task);
       this.backlog.begun(batch);
       const result = this.solve(value, task);
-      if (at + 1 >= end || task.children || this.isHalted || !isSingleValue(result)) return result;
+      if (at + 1 >= end || task.children || task.progress || this.isHalted || !isSingleValue(result)) return result;
       task.settle();
       this.outbox.untimedResult(task.lease, result);
       markNext(welcome.block, place, task.lease + 1);
@@ -271,6 +275,8 @@ export class TaskRunner {
     }
     // An earlier attempt gave several results, and this one was among them.
     if (task.skip > 0) return this.end(task);
+    const unsent = task.progress?.flush();
+    if (unsent) return this.fail(task, unsent.error);
     const time = this.release(task);
     const moved = unwrapTransfer(result);
     const { lease, timed, children, startedAt } = task;
@@ -279,12 +285,15 @@ export class TaskRunner {
   }
 
   private end(task: RunningTask): number {
+    const unsent = task.progress?.flush();
+    if (unsent) return this.fail(task, unsent.error);
     const time = this.release(task);
     this.outbox.end(task.lease, time - task.startedAt, task.timed, task.children);
     return time;
   }
 
   private fail(task: RunningTask, error: unknown): number {
+    task.progress?.flush();
     const time = this.release(task);
     this.outbox.failure(task.lease, encodeError(error), time - task.startedAt, task.timed);
     return time;

@@ -21,6 +21,8 @@ export interface ThreadEnv {
   memory(): MemoryUse | undefined;
   /** Runs `work` after all frames that have already arrived. */
   later(work: () => void): void;
+  /** Starts a timer in the time of `now`, and returns what cancels it. Default: `setTimeout`. */
+  readonly startTimer?: ((work: () => void, ms: number) => () => void) | undefined;
   /** Closes the port after the last frame, so that the thread can end. */
   leave(): void;
   /** Ends the thread, even if user code keeps it alive. */

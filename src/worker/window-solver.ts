@@ -41,6 +41,7 @@ function batchContext(window: RunningTask, count: number): BatchContext & Pick<R
     },
     workerId: window.workerId,
     carried: window.carried,
+    report: window.report,
     taskIds: typeof ids === 'number' ? Array.from({ length: count }, (_, at) => ids + at) : ids,
     attempts: attempts ?? new Array<number>(count).fill(1),
     enqueue(task, parent) {

@@ -17,7 +17,7 @@ import { assign, isRateLimited, prefetch, replenish } from './rules/assign.js';
 import { preemptForHead } from './rules/preempt-for-ordered-head.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
 import { advanceRouting, finishRouting } from './rules/routing.js';
-import { scheduleWakeUp, stealWork } from './rules/work-stealing.js';
+import { earliest, scheduleWakeUp, stealWork } from './rules/work-stealing.js';
 import { assignWindows } from './windows/assign-windows.js';
 import { applyToWindows } from './windows/window-events.js';
 
@@ -46,7 +46,7 @@ export function plan(state: PlanState, ...events: readonly PlanEvent[]): [PlanSt
   // Preempted tasks are queued again and must be counted.
   if (preemptForHead(state, 'in hand', commands)) updateTotals(state);
   const before = commands.length;
-  let heldUntil = windows ? assignWindows(state, windows, commands) : assignBatches(state, commands);
+  let heldUntil = windows ? assignWindows(state, commands) : assignBatches(state, commands);
   replenish(state, commands);
   // Every change to the totals comes with a command.
   if (commands.length > before) updateTotals(state);
@@ -73,9 +73,6 @@ function assignAgain(state: PlanState, commands: Command[]): number | undefined 
   return assign(state, commands);
 }
 
-const earliest = (a: number | undefined, b: number | undefined): number | undefined =>
-  a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
-
 const URGENCY: Record<Command['type'], number> = {
   lease: 0,
   abort: 0,
@@ -90,6 +87,7 @@ const URGENCY: Record<Command['type'], number> = {
   cancel: 1,
   'cancel-leader': 1,
   retry: 1,
+  delay: 1,
   'forget-retry': 1,
   'close-source': 2,
   pull: 2,
@@ -120,7 +118,7 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
     case 'feed-opened':
       return openFeed(state, event.feed);
     case 'pulled':
-      return addTasks(state, event);
+      return addTasks(state, event, commands);
     case 'restored':
       return addRestored(state, event, commands);
     case 'source-ended':
@@ -162,7 +160,7 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
     case 'timed-out':
       return onTimeout(state, event, commands);
     case 'worker-ready': {
-      const worker = newWorkerLedger(event.worker, state.afterTasks);
+      const worker = newWorkerLedger(event.worker, state.afterTasks, event.labels);
       state.workers.set(event.worker, worker);
       return markWorkerChanged(state, worker);
     }

@@ -107,6 +107,10 @@ class InlineLink implements Link {
         // All workers share one heap, so its size says nothing about one of them.
         memory: () => undefined,
         later: (work) => soon(() => this.inContext(work)),
+        startTimer(work, ms) {
+          const timer = clock.schedule(work, ms);
+          return () => timer.unsubscribe();
+        },
         leave: () => this.die(),
         exit: () => {
           this.exitRequested = true;

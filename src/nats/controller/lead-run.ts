@@ -168,7 +168,7 @@ const taskRules = ({
   processResult,
 }: CheckedNatsPool<unknown, unknown>): Rules => ({
   solver,
-  timeout,
+  timeout: timeout as number | undefined,
   maxAttempts,
   retryAttempts: retry?.attempts ?? 1,
   retryDelayMs: retry?.delay ?? 0,

@@ -52,9 +52,10 @@ const closedCounts = ({ closedFeedCounts }: SolverLedger): TaskCounts => ({
 function addFeed(sum: TaskCounts, feed: Feed): void {
   sum.pulled += feed.pulled;
   sum.enqueued += feed.enqueued;
-  sum.queued += feed.queue.size;
+  const delayed = feed.delayed?.size ?? 0;
+  sum.queued += feed.queue.size + delayed;
   sum.inFlight += feed.inFlight;
-  sum.waitingRetry += feed.waitingRetry.size;
+  sum.waitingRetry += feed.waitingRetry.size - delayed;
   sum.done += feed.done;
   sum.failed += feed.failed;
   sum.cancelled += feed.cancelled;

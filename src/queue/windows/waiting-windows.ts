@@ -26,7 +26,7 @@ export class WaitingWindows {
   readonly all: Map<number, Window> = new Map();
   /** The windows that take no more tasks, in the order in which they became full. */
   readonly full: Set<Window> = new Set();
-  private readonly withinMs: number;
+  readonly withinMs: number;
   /** The other windows, by group. */
   private readonly filling = new Map<unknown, Window>();
   private readonly byDueTime = new IndexedPriorityQueue();

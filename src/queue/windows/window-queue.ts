@@ -7,7 +7,7 @@ import type { WaitingWindows, Window } from './waiting-windows.js';
  * in a window: they hold their key and their place among the results, but count as queued until they are removed.
  */
 export class WindowQueue implements TaskQueue {
-  readonly inner: TaskQueue;
+  inner: TaskQueue;
   /** The staged tasks with their windows, the earliest first. */
   readonly staged: Map<Task, Window> = new Map();
   /** The group of each task that has one, until the task is settled. */

@@ -18,9 +18,9 @@ const OPTION_GROUPS = [
   {
     of: 'solve, outcomes, iterate, transform, solveWith and workerPool',
     names:
-      'solver deadLetters processResult resultCapacity transferTask overflow signal total maxAttempts timeout retry ordered key perKey affinity patience priority processConcurrency rerun journal id',
+      'solver deadLetters processResult resultCapacity transferTask overflow signal total maxAttempts timeout retry ordered key perKey affinity patience priority processConcurrency rerun journal id on onProgress',
   },
-  { of: 'run', names: 'solver signal timeout retry transfer key affinity id' },
+  { of: 'run', names: 'solver signal timeout retry transfer key affinity id priority delay on onProgress' },
 ].map(({ of, names }) => ({ of, names: names.split(' ') }));
 
 const WORKER_ADVICE = 'the worker is an argument of openPool and solveWith, and the option worker of workerPool: a URL';
@@ -114,7 +114,8 @@ export function optionHint(name: string, allowed: readonly string[], near?: stri
   // In piscina and tinypool, `name` chooses the function.
   if (name === 'name' && allowed.includes('solver')) return 'did you mean "solver", a name of exposeSolvers?';
   const functions = functionsWith(name);
-  if (functions) return `it is an option of ${functions}`;
+  // Beside `retry`, it is more likely the delay between attempts.
+  if (functions && !(name === 'delay' && allowed.includes('retry'))) return `it is an option of ${functions}`;
   const key = name.toLowerCase();
   // A known name of another pool says more than similar letters: `taskTimeout` is not `startTimeout`. But `workers` is `worker` where that is allowed.
   if (near && (!ALIASES.has(key) || key.startsWith(near.toLowerCase()))) return undefined;

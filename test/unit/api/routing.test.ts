@@ -1,42 +1,14 @@
-import { type OpenPoolOptions, OptionError, openPool, type SolveOptions, type TaskContext } from 'rearguard';
+import { type OpenPoolOptions, OptionError, openPool, type SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeBatchSolver } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, test, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/mission.js';
+import { after, finish, open, wait } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
 
 const initial = (task: string): string => task.charAt(0);
-const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-const after = <V>(ms: number, work: () => V) => wait(ms).then(work);
-
-/**
- * Opens a pool in virtual time. A task takes a second, and one more for each `+` in it. It fails once for each `!`, and
- * what follows a `>` is its child. `begun` lists the attempts as `task@second`.
- */
-async function open(options: OpenPoolOptions) {
-  const begun: string[] = [];
-  const workers: Record<string, number> = {};
-  const solve = async (task: string, { attempt, workerId, enqueue }: TaskContext<string>) => {
-    begun.push(`${task}@${Math.round(Date.now() / 1000)}`);
-    workers[task] = workerId;
-    await wait(1000 * task.split('+').length);
-    if (attempt < task.split('!').length) throw new Error('as told');
-    for (const child of task.split('>').slice(1)) enqueue(child);
-    return task.toUpperCase();
-  };
-  const pool = openPool<string, string>(inlineWorker(solve), options);
-  await vi.advanceTimersByTimeAsync(10);
-  return { pool, workers, begun: () => begun.join(' ') };
-}
-
-/** Lets time pass until no timer is left, and returns the values or errors. */
-async function finish(...work: Promise<unknown>[]): Promise<unknown[]> {
-  const ends = Promise.all(work.map((each) => each.catch((error) => error)));
-  await vi.runAllTimersAsync();
-  return ends;
-}
 
 const rate = { limit: 2, perMs: 5000 };
 const fair = { fair: true, concurrency: Number.POSITIVE_INFINITY };

@@ -89,6 +89,8 @@ const SOLVE_DEFAULTS = {
   rerun: 'skip',
   journal: undefined,
   id: undefined,
+  on: undefined,
+  onProgress: undefined,
 };
 
 describe('defaults', () => {
@@ -171,6 +173,8 @@ describe('good options', () => {
       rerun: 'fail',
       journal: { name: '', follow() {} },
       id: () => 'a',
+      on: 'gpu',
+      onProgress: () => undefined,
     };
     expect(solve(given)).toStrictEqual(given);
     expect(solve(given).signal).toBe(given.signal);
@@ -229,7 +233,7 @@ const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-olde
 const POOL_NAMES =
   'size, concurrency, queueCapacity, queueBytes, batch, window, rate, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id';
+  'solver, deadLetters, processResult, resultCapacity, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -486,7 +490,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, affinity, id',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, on, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -497,7 +501,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transfer, key, affinity, id: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, on, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);

@@ -99,6 +99,7 @@ export function settleCancelled(feed: Feed, tasks: Task[], reason: unknown, comm
 
 function recordCancelled(feed: Feed, tasks: Task[], reason: unknown, commands: Command[]): void {
   feed.cancelled += tasks.length;
+  if (feed.delayed) for (const task of tasks) feed.delayed.delete(task);
   advanceHead(feed, tasks);
   settleKeys(feed, tasks);
   if (tasks.length > 0) commands.push({ type: 'cancel', feed: feed.id, tasks, reason });

@@ -1,5 +1,5 @@
 import type { FailedAttempt } from '../../../contract/outcome.js';
-import type { FeedId, KeyAndPriority, Task } from '../../../contract/task.js';
+import type { FeedId, KeyAndPriority, Marks, Task } from '../../../contract/task.js';
 import { NO_KEY } from '../../../queue/key-and-priority.js';
 import { newRouter } from '../../../queue/routing/router.js';
 import { RoutingQueue } from '../../../queue/routing/routing-queue.js';
@@ -7,18 +7,22 @@ import { WindowQueue } from '../../../queue/windows/window-queue.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
+import { type Lane, openLane } from '../model/lanes.js';
 import { recordTaskBytes } from '../model/look-ahead.js';
 import { type Feed, type FeedConfig, type PlanState, unsettled } from '../model/plan-state.js';
 import { newResultOrder } from '../model/result-order.js';
 import { seedEstimate } from '../model/task-cost.js';
 import { Families } from '../model/task-families.js';
+import { rankCalls } from '../rules/call-priority.js';
 
 /**
  * Opens a feed. On a tie, a new feed goes before the feed that was served last, but after feeds that have waited
  * longer.
  */
 export function openFeed(state: PlanState, config: FeedConfig): void {
-  const feed = newFeed(config, state.turns - 0.5, state.windows);
+  const lane = openLane(state, config.label);
+  const feed = newFeed(config, state.turns - 0.5, (lane ?? state).windows, lane);
+  if (state.rankedCalls) rankCalls(state, feed);
   seedEstimate(state, feed);
   state.feeds.set(feed.id, feed);
   if (feed.routed) {
@@ -33,7 +37,7 @@ export function openFeed(state: PlanState, config: FeedConfig): void {
  * Creates a feed. Every property is listed by name, because objects made with a spread can differ in shape, and a new
  * shape discards the code that was compiled for the old one.
  */
-function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']): Feed {
+function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows'], lane: Lane | undefined): Feed {
   const {
     id,
     queue,
@@ -67,6 +71,8 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     enqueued: 0,
     inFlight: 0,
     waitingRetry: new Set(),
+    delayed: undefined,
+    lane,
     lockedKeys: new Map(),
     done: 0,
     failed: 0,
@@ -100,21 +106,28 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
 }
 
 /** Queues the tasks that the source delivered. Ignored if the feed is over or its source has ended. */
-export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }): void {
+export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }, commands: Command[]): void {
   const { values } = event;
   const feed = changeFeed(state, event.feed);
   if (!feed?.sourceOpen) return;
   feed.credits = Math.max(0, feed.credits - values.length - (event.revoked ?? 0));
   if (event.taskBytes) recordTaskBytes(feed, event.taskBytes, values.length, unsettled(feed));
   if (event.moves) feed.transfersTasks = true;
-  queueTasks(state, feed, event);
+  if (feed.window === 0 && event.marks?.[0]?.priority && !state.rankedCalls)
+    for (const each of state.feeds.values()) rankCalls(state, each);
+  queueTasks(state, feed, event, commands);
 }
 
-function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pulled' }): void {
-  const { values, marks, at, cancellable, timeout = feed.timeout } = event;
+function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pulled' }, commands: Command[]): void {
+  const { values, marks, at, cancellable, delay, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
     const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at);
-    feed.queue.push(task, marks?.[i]);
+    if (delay) {
+      feed.delayed ??= new Map();
+      feed.delayed.set(task, marks?.[i]);
+      feed.waitingRetry.add(task);
+      commands.push({ type: 'delay', task, afterMs: delay });
+    } else feed.queue.push(task, marks?.[i]);
     feed.pulled++;
     if (cancellable) feed.families.add(task);
   }
@@ -122,7 +135,7 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
 
 /**
  * Queues child tasks. Their parent stays in flight until they are queued, so the feed cannot be over. Children were not
- * pulled, so they share their parent's index. They also have its time limit.
+ * pulled, so they share their parent's index. Those of a call also have its time limit.
  */
 export function addChildren(
   state: PlanState,
@@ -134,7 +147,8 @@ export function addChildren(
 ): void {
   const feed = changeFeed(state, parent.feed);
   if (!feed) return;
-  const { index, timeout } = parent;
+  const { index } = parent;
+  const { timeout } = feed.window === 0 ? parent : feed;
   const cancellable = feed.families.has(index);
   const tasks: Task[] = [];
   for (let i = 0; i < values.length; i++) {
@@ -200,7 +214,7 @@ function newTask(
   feed: Feed,
   index: number,
   value: unknown,
-  { key, priority }: KeyAndPriority = NO_MARK,
+  { key, priority, timeout: ownTimeout }: Marks = NO_MARK,
   timeout: number | undefined,
   at: number,
 ): Task {
@@ -212,7 +226,7 @@ function newTask(
     value,
     key,
     priority,
-    timeout,
+    timeout: ownTimeout ?? timeout,
     queuedAt: at,
     leasedAt: 0,
     worker: -1,

@@ -41,6 +41,8 @@ export type PlanEvent =
       readonly timeout?: number | undefined;
       /** Parts of these tasks are transferred to the worker, even if the feed's other tasks are cloned. */
       readonly moves?: boolean | undefined;
+      /** Milliseconds until the tasks enter the queue. */
+      readonly delay?: number | undefined;
       /** The tasks can be cancelled individually. */
       readonly cancellable?: boolean | undefined;
       readonly at: number;
@@ -75,7 +77,7 @@ export type PlanEvent =
   | { readonly type: 'woken' }
   | { readonly type: 'consumed'; readonly feed: FeedId; readonly count: number }
   | { readonly type: 'retries-due'; readonly tasks: readonly Task[] }
-  | { readonly type: 'worker-ready'; readonly worker: WorkerId }
+  | { readonly type: 'worker-ready'; readonly worker: WorkerId; readonly labels?: readonly string[] | undefined }
   | {
       readonly type: 'answered';
       readonly worker: WorkerId;
@@ -172,6 +174,8 @@ export type Command =
   | { readonly type: 'fail'; readonly feed: FeedId; readonly task: Task; readonly last: FailedAttempt }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
+  /** Like `retry`, before the first attempt. */
+  | { readonly type: 'delay'; readonly task: Task; readonly afterMs: number }
   | { readonly type: 'forget-retry'; readonly task: Task }
   /** Request `count` tasks from the source, then report `asked`. */
   | { readonly type: 'pull'; readonly feed: FeedId; readonly count: number }

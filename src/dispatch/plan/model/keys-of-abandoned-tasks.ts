@@ -51,7 +51,7 @@ export function settleKeys(feed: Feed, tasks: readonly Task[]): void {
 }
 
 /**
- * Queues a task whose retry delay is over. If its previous attempt may still be running, the task waits until its key
+ * Queues a task whose delay is over. If its previous attempt may still be running, the task waits until its key
  * is unlocked.
  */
 export function retryDue(state: PlanState, task: Task): void {
@@ -59,7 +59,12 @@ export function retryDue(state: PlanState, task: Task): void {
   if (!feed?.waitingRetry.has(task)) return;
   const held = feed.lockedKeys.get(task);
   if (held) held.isDue = true;
-  else putBack(feed, task);
+  else if (feed.delayed?.has(task)) {
+    task.queuedAt = state.now;
+    feed.queue.push(task, feed.delayed.get(task));
+    feed.delayed.delete(task);
+    feed.waitingRetry.delete(task);
+  } else putBack(feed, task);
 }
 
 function putBack(feed: Feed, task: Task): void {

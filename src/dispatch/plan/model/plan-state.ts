@@ -3,15 +3,16 @@ import { SortedIds } from '../../../collections/ids-by-load.js';
 import { IndexedPriorityQueue } from '../../../collections/indexed-priority-queue.js';
 import { ReusableList } from '../../../collections/reusable-list.js';
 import type { Rate, Rerun } from '../../../contract/pool-options.js';
-import type { FeedId, LeaseId, Task, WorkerId } from '../../../contract/task.js';
+import type { FeedId, LeaseId, Marks, Task, WorkerId } from '../../../contract/task.js';
 import type { TaskQueue } from '../../../contract/task-queue.js';
 import type { Router } from '../../../queue/routing/router.js';
 import type { RoutingQueue } from '../../../queue/routing/routing-queue.js';
+import type { Lane } from './lanes.js';
 import { type ByteLimit, isWellStocked, roomByBytes } from './look-ahead.js';
 import { newRateWindow, type RateWindow } from './rate-limiter.js';
 import type { ResultOrder } from './result-order.js';
 import type { Families } from './task-families.js';
-import { newWindowState, type WindowRules, type WindowState } from './window-state.js';
+import { newWindowState, type WindowRules } from './window-state.js';
 import type { WorkerLedger } from './worker-ledger.js';
 
 export { ABANDONED, type Abandonment, type WorkerLedger } from './worker-ledger.js';
@@ -21,7 +22,9 @@ export interface FeedConfig {
   readonly id: FeedId;
   /** Name of the solver of its tasks, if the workers have named solvers. */
   readonly solver?: string | undefined;
-  readonly queue: TaskQueue;
+  /** Only workers with this label get its tasks. Ignored unless the pool `hasLabels`. */
+  readonly label?: string | undefined;
+  queue: TaskQueue;
   /** Maximum number of unsettled tasks, including those requested from the source. */
   readonly window: number;
   /** Undefined if the size of tasks does not matter. */
@@ -64,6 +67,10 @@ export interface Feed extends FeedConfig {
   inFlight: number;
   /** Tasks that wait for the time of their next attempt. */
   readonly waitingRetry: Set<Task>;
+  /** Those of them that wait for their first attempt, with their marks. Users see them as queued. */
+  delayed: Map<Task, Marks | undefined> | undefined;
+  /** Undefined if any worker may get its tasks. */
+  readonly lane: Lane | undefined;
   /**
    * Tasks that keep their keys because an abandoned attempt may still be running. They have their outcome or wait for
    * their next attempt.
@@ -160,7 +167,11 @@ export interface RunningTotals {
 }
 
 /** The complete state that `plan` decides from. */
-export interface PlanState {
+export interface PlanState extends Lane {
+  /** All lanes, the one that was served longest ago first. Undefined if labels are ignored. */
+  lanes: Map<string | undefined, Lane> | undefined;
+  /** The feeds of calls, once a call has had a priority. */
+  rankedCalls: Feed[] | undefined;
   readonly concurrency: number;
   readonly batch: 'auto' | number;
   /** Milliseconds that a worker has to give up a task that was cancelled. */
@@ -175,8 +186,6 @@ export interface PlanState {
    */
   readonly afterTasks: number | undefined;
   readonly workers: Map<WorkerId, WorkerLedger>;
-  /** Worker time charged to all new feeds together, in ms. */
-  newFeedsChargedMs: number;
   /** Smoothed running time of a task over all feeds, in ms; undefined before the first answer. */
   serviceMs: number | undefined;
   /** Estimated time to send a task of the feed that was sent last, in ms. */
@@ -191,10 +200,6 @@ export interface PlanState {
   readonly changed: { readonly feeds: ReusableList<Feed>; readonly workers: ReusableList<WorkerLedger> };
   /** Feeds that have changed since the ranking was last updated. */
   readonly unranked: ReusableList<Feed>;
-  /** Feeds with tasks to hand out, by charged time. Feeds that are held back are left out. */
-  readonly feedRanking: IndexedPriorityQueue;
-  /** All feeds with tasks to hand out, by charged time without the estimate for tasks in flight. */
-  readonly accountRanking: IndexedPriorityQueue;
   /** Feeds that are held back until answers arrive, by the time at which the last of these answers is due. */
   readonly heldBack: IndexedPriorityQueue;
   /** Workers that can be given tasks, by the number of tasks they hold. */
@@ -208,8 +213,6 @@ export interface PlanState {
   readonly emittingOrderedFeeds: Set<FeedId>;
   readonly closedFeedCounts: FeedCounters;
   readonly solvers: Map<string, SolverLedger>;
-  /** Undefined unless the workers have a batch solver. */
-  readonly windows: WindowState | undefined;
   nextTask: number;
   /** While true, nothing is handed out. */
   paused: boolean;
@@ -232,13 +235,18 @@ export type SolverLedger = Pick<PlanState, 'serviceMs' | 'sendMs' | 'closedFeedC
 export interface PlanConfig
   extends Pick<PlanState, 'concurrency' | 'batch' | 'stopTimeout' | 'grace' | 'canSeeRunning'> {
   readonly rate?: Rate | undefined;
+  /** Workers may have labels, so the label of a feed counts. */
+  readonly hasLabels?: boolean | undefined;
   readonly window?: WindowRules | undefined;
   readonly afterTasks?: number | undefined;
 }
 
 export function newPlanState(config: PlanConfig): PlanState {
   const { concurrency, batch, stopTimeout, grace, canSeeRunning, rate, afterTasks } = config;
-  return {
+  const state: PlanState = {
+    label: undefined,
+    lanes: undefined,
+    rankedCalls: undefined,
     concurrency,
     batch,
     stopTimeout,
@@ -272,6 +280,8 @@ export function newPlanState(config: PlanConfig): PlanState {
     now: 0,
     wakeAt: undefined,
   };
+  if (config.hasLabels) state.lanes = new Map([[undefined, state]]);
+  return state;
 }
 
 /** True if the feed is over and was removed from the state. */

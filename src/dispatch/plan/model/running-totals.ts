@@ -17,7 +17,7 @@ export function updateWorkerTotals(state: PlanState): void {
 
 function countFeed({ totals, feeds }: PlanState, feed: Feed): void {
   const isOpen = feeds.get(feed.id) === feed;
-  const queued = isOpen ? feed.queue.size : 0;
+  const queued = isOpen ? feed.queue.size + (feed.delayed?.size ?? 0) : 0;
   const ready = isOpen ? feed.queue.ready : 0;
   const inFlight = isOpen ? feed.inFlight : 0;
   const isUnsettled = isOpen && (feed.sourceOpen || unsettled(feed) > 0);

@@ -4,6 +4,7 @@ import type { LeaseId, Task, WorkerId } from '../../../contract/task.js';
 /** A worker and the tasks it holds. */
 export interface WorkerLedger {
   readonly id: WorkerId;
+  readonly labels: readonly string[] | undefined;
   /**
    * Leases that are not answered, in order. `openLeases[i]` is lease `firstOpenLease + i`; an entry is undefined once
    * answered.
@@ -61,9 +62,14 @@ export const ABANDONED = 'abandoned';
 export type Abandoned = typeof ABANDONED;
 
 /** Creates the ledger of a worker that has just become ready. */
-export function newWorkerLedger(id: WorkerId, remainingTasks: number = Number.POSITIVE_INFINITY): WorkerLedger {
+export function newWorkerLedger(
+  id: WorkerId,
+  remainingTasks: number = Number.POSITIVE_INFINITY,
+  labels?: readonly string[],
+): WorkerLedger {
   return {
     id,
+    labels,
     openLeases: emptyArray(),
     firstOpenLease: 0,
     unanswered: 0,

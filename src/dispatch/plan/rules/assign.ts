@@ -2,6 +2,7 @@ import type { Task, WorkerId } from '../../../contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
+import { allLanes, nextLane, serves, usesLabels } from '../model/lanes.js';
 import { assignLeases, extendBusyEstimate, recordLeases } from '../model/leases.js';
 import { type Feed, type PlanState, sourceDemand, unsettled, type WorkerLedger } from '../model/plan-state.js';
 import { recordAssigned, remainingInWindow } from '../model/rate-limiter.js';
@@ -9,6 +10,7 @@ import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued, updateWorkerTotals } from '../model/running-totals.js';
 import { solverLedger } from '../model/solver-ledger.js';
 import { batchFor, hasPrefetchRoom } from './batch-size.js';
+import { mostUrgent } from './call-priority.js';
 import { coalesceSmallBatches } from './coalesce-small-batches.js';
 import { chargeEstimate, nextFeed, removeFromRanking, updateRanking } from './fairness.js';
 import { hasReadyFeed, hasReadyTask, nextReadyTask } from './ready-tasks.js';
@@ -60,7 +62,9 @@ function offerRound(state: PlanState, minLoad: number, loadLimit: number, comman
   const end = workersByLoad.below(loadLimit);
   for (let at = workersByLoad.below(minLoad); at < end; at++) {
     const worker = state.workers.get(workersByLoad.at(at) as WorkerId);
-    if (worker && !assignBatch(state, worker, commands)) break;
+    if (!worker || assignBatch(state, worker, commands)) continue;
+    // The next worker may have other labels.
+    if (!usesLabels(state) || state.router?.hasInterrupted) break;
   }
   if (commands.length > before) updateWorkerTotals(state);
 }
@@ -86,7 +90,10 @@ export function replenish(state: PlanState, commands: Command[]): void {
 /** True if a task could be handed out now but for the rate limit. */
 export function isRateLimited(state: PlanState): boolean {
   return (
-    state.rateWindow !== undefined && !state.paused && remainingInWindow(state.rateWindow) === 0 && hasReadyFeed(state)
+    state.rateWindow !== undefined &&
+    !state.paused &&
+    remainingInWindow(state.rateWindow) === 0 &&
+    allLanes(state).some((lane) => hasReadyFeed(state, lane))
   );
 }
 
@@ -107,7 +114,7 @@ function closeFeed(state: PlanState, feed: Feed): void {
  */
 function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]): boolean {
   const allowed = remainingInWindow(state.rateWindow);
-  const feed = allowed > 0 ? nextFeed(state, hasReadyTask) : undefined;
+  const feed = allowed > 0 ? feedFor(state, worker) : undefined;
   const head = feed && nextReadyTask(feed, resultRoom(feed));
   if (!feed || !head) return false;
   const inOrder = activeOrder(feed) !== undefined;
@@ -126,6 +133,13 @@ function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]
   if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered);
   lease(state, feed, worker, feed.queue.take(count, room), commands);
   return true;
+}
+
+/** Returns the feed whose turn it is, of those whose tasks the worker may get. */
+function feedFor(state: PlanState, worker: WorkerLedger): Feed | undefined {
+  let feed = nextFeed(state, hasReadyTask);
+  if (usesLabels(state)) feed = nextFeed(state, hasReadyTask, nextLane(state, worker));
+  return feed && state.rankedCalls ? mostUrgent(state, feed, ({ lane }) => serves(worker, lane)) : feed;
 }
 
 /** Hands tasks that were taken from the queue to a worker. */

@@ -3,13 +3,14 @@ import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { lockKeys } from '../model/keys-of-abandoned-tasks.js';
+import { serves } from '../model/lanes.js';
 import { abandonLeases } from '../model/leases.js';
 import { ABANDONED, type Feed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { remainingInWindow } from '../model/rate-limiter.js';
 import { releaseResultCredit, resultRoom } from '../model/result-room.js';
 import { hasAbandoned } from '../model/running-totals.js';
 import { settleCharge } from './fairness.js';
-import { nextReadyTask } from './ready-tasks.js';
+import { nextReadyTask, workersBelow } from './ready-tasks.js';
 import { distributeLeftoverCredit } from './result-credit.js';
 
 /**
@@ -63,7 +64,7 @@ function isSlotBeingFreed({ workers, concurrency }: PlanState): boolean {
 function victimForRunningHead(state: PlanState, feed: Feed): Task | undefined {
   const head = feed.order?.inFlight.get(feed.order.head);
   const worker = state.workers.get(head?.several?.worker as number);
-  return head && worker && isBehind(state, worker, head) ? findVictim(state, worker) : undefined;
+  return head && worker && isBehind(state, worker, head) ? findVictim(state, (each) => each === worker) : undefined;
 }
 
 /**
@@ -73,20 +74,22 @@ function victimForRunningHead(state: PlanState, feed: Feed): Task | undefined {
 function victimForQueuedHead(state: PlanState, feed: Feed): Task | undefined {
   const next = nextReadyTask(feed, resultRoom(feed));
   if (!next || !isHead(feed, next)) return undefined;
-  return hasSlotFor(state, next) && !isBlockedBySuspect(state) ? undefined : findVictim(state, undefined);
+  return hasSlotFor(state, feed, next) && !isBlockedBySuspect(state, feed)
+    ? undefined
+    : findVictim(state, (each) => serves(each, feed.lane));
 }
 
 /** True if the feed whose turn it is has a suspect to hand out, and no worker is idle. */
-function isBlockedBySuspect(state: PlanState): boolean {
-  const { first } = state.feedRanking;
+function isBlockedBySuspect(state: PlanState, blocked: Feed): boolean {
+  const { first } = (blocked.lane ?? state).feedRanking;
   const feed = first === undefined ? undefined : state.feeds.get(first);
   const next = feed && nextReadyTask(feed, resultRoom(feed));
-  return next?.suspect === true && !hasSlotFor(state, next);
+  return next?.suspect === true && !hasSlotFor(state, blocked, next);
 }
 
 /** Whether any worker has room for the task. A suspect needs an idle worker. */
-const hasSlotFor = ({ concurrency, workersByLoad }: PlanState, { suspect }: Task): boolean =>
-  workersByLoad.first !== undefined && workersByLoad.first.load < (suspect ? 1 : concurrency);
+const hasSlotFor = (state: PlanState, { lane }: Feed, { suspect }: Task): boolean =>
+  workersBelow(state, lane, suspect ? 1 : state.concurrency).length > 0;
 
 /** True if the task has not started because the tasks before it fill all slots of the worker. */
 function isBehind({ concurrency }: PlanState, { openLeases }: WorkerLedger, task: Task): boolean {
@@ -96,10 +99,10 @@ function isBehind({ concurrency }: PlanState, { openLeases }: WorkerLedger, task
 }
 
 /**
- * Finds a task that waits for credit and is not the head of its feed, in the worker `inWorker` or else in the least
- * loaded worker. Of several, it takes the newest.
+ * Finds a task that waits for credit and is not the head of its feed, in the least loaded worker that `fits`.
+ * Of several, it takes the newest.
  */
-function findVictim(state: PlanState, inWorker: WorkerLedger | undefined): Task | undefined {
+function findVictim(state: PlanState, fits: (worker: WorkerLedger) => boolean): Task | undefined {
   let victim: Task | undefined;
   let least = Number.POSITIVE_INFINITY;
   for (const id of state.emittingOrderedFeeds) {
@@ -108,7 +111,7 @@ function findVictim(state: PlanState, inWorker: WorkerLedger | undefined): Task 
       const { several } = task;
       const worker = several && state.workers.get(several.worker);
       if (!worker || worker.isTerminating || several.received < several.allowed || isHead(feed, task)) continue;
-      if (inWorker && worker !== inWorker) continue;
+      if (!fits(worker)) continue;
       const isBetter = worker.unanswered < least || (worker.unanswered === least && task.id > (victim?.id ?? 0));
       if (isBetter) [victim, least] = [task, worker.unanswered];
     }

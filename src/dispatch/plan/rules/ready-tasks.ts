@@ -1,6 +1,7 @@
 import type { Task } from '../../../contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
-import { type Feed, isFeedClosed, type PlanState } from '../model/plan-state.js';
+import { type Lane, serves } from '../model/lanes.js';
+import { type Feed, isFeedClosed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued } from '../model/running-totals.js';
 
@@ -29,17 +30,23 @@ export function readyCount(feed: Feed): number {
 export const hasReadyTask = (feed: Feed): boolean => nextReadyTask(feed, resultRoom(feed)) !== undefined;
 
 /**
- * Whether any feed has a task that could be handed out. The ranking does not reflect the latest changes, so feeds that
+ * Whether a feed of a lane has a task that could be handed out. The ranking does not reflect the latest changes, so feeds that
  * have changed since are checked one by one.
  */
-export function hasReadyFeed(state: PlanState): boolean {
+export function hasReadyFeed(state: PlanState, lane: Lane = state): boolean {
   if (!anyQueued(state)) return false;
-  let unchanged = state.accountRanking.size;
+  let unchanged = lane.accountRanking.size;
   for (let at = 0; at < state.unranked.size; at++) {
     const feed = state.unranked.at(at);
-    if (isFeedClosed(state, feed)) continue;
+    if (isFeedClosed(state, feed) || (feed.lane ?? state) !== lane) continue;
     if (hasReadyTask(feed)) return true;
     if (feed.isRanked) unchanged--;
   }
   return unchanged > 0;
 }
+
+/** Returns the workers of a lane that take tasks and hold fewer than `loadLimit`. */
+export const workersBelow = ({ workers }: PlanState, lane: Lane | undefined, loadLimit: number): WorkerLedger[] =>
+  [...workers.values()].filter(
+    (worker) => worker.accepting && !worker.runsSuspect && worker.unanswered < loadLimit && serves(worker, lane),
+  );

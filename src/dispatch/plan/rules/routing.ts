@@ -8,6 +8,7 @@ import type { Command } from '../model/events-and-commands.js';
 import { type Feed, isFeedClosed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { resultRoom } from '../model/result-room.js';
 import { updateTotals } from '../model/running-totals.js';
+import { workersBelow } from './ready-tasks.js';
 
 /** Brings the routing queues up to date, after the events of a plan and before tasks are handed out. */
 export function advanceRouting(state: PlanState, router: Router, commands: Command[]): void {
@@ -94,7 +95,7 @@ export function takeByAffinity(
 ): readonly [Task, WorkerLedger] | undefined {
   const queue = feed.routed as RoutingQueue;
   const { router } = queue;
-  const free = freeWorkers(state, router, suspect ? 1 : state.concurrency);
+  const free = bestFirst(workersBelow(state, feed.lane, suspect ? 1 : state.concurrency), router);
   if (free.length === 0) return undefined;
   router.hasInterrupted = true;
   // If ordered tasks give several results, those that overtake the head keep their workers until it has run.
@@ -109,10 +110,9 @@ export function takeByAffinity(
   return [taken[0], worker];
 }
 
-/** Returns the workers that hold fewer tasks than `loadLimit`: the least loaded first, then the least recently used. */
-function freeWorkers({ workers }: PlanState, { history }: Router, loadLimit: number): WorkerId[] {
-  return [...workers.values()]
-    .filter(({ accepting, runsSuspect, unanswered }) => accepting && !runsSuspect && unanswered < loadLimit)
+/** Sorts workers: the least loaded first, then the least recently used. */
+function bestFirst(workers: WorkerLedger[], { history }: Router): WorkerId[] {
+  return workers
     .sort((a, b) => a.unanswered - b.unanswered || history.turnOf(a.id) - history.turnOf(b.id))
     .map(({ id }) => id);
 }

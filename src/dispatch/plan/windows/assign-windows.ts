@@ -1,6 +1,7 @@
 import type { Task, WorkerId } from '../../../contract/task.js';
 import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
+import { allLanes, type Lane, serves } from '../model/lanes.js';
 import { assignLeases, recordLeases } from '../model/leases.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { nextAllowedAt, recordAssigned, remainingInWindow } from '../model/rate-limiter.js';
@@ -8,6 +9,7 @@ import { updateTotals, updateWorkerTotals } from '../model/running-totals.js';
 import { type LeasedWindow, type WindowState, windowsOf } from '../model/window-state.js';
 import { recordFeedWorker } from '../rules/assign.js';
 import { chargeEstimate } from '../rules/fairness.js';
+import { earliest } from '../rules/work-stealing.js';
 import { nextWindow, reviewFeeds } from './fill-windows.js';
 
 /**
@@ -16,18 +18,21 @@ import { nextWindow, reviewFeeds } from './fill-windows.js';
  *
  * Returns when to check again, if a window waits for its time or for the rate.
  */
-export function assignWindows(state: PlanState, windows: WindowState, commands: Command[]): number | undefined {
-  const recheckAt = state.paused ? undefined : serveFreeWorkers(state, windows, commands);
-  reviewFeeds(state, windows);
+export function assignWindows(state: PlanState, commands: Command[]): number | undefined {
+  let recheckAt: number | undefined;
+  if (!state.paused)
+    for (const lane of allLanes(state)) recheckAt = earliest(recheckAt, serveFreeWorkers(state, lane, commands));
+  reviewFeeds(state);
   // Staging changes the totals without a command.
   updateTotals(state);
   return recheckAt;
 }
 
-function serveFreeWorkers(state: PlanState, windows: WindowState, commands: Command[]): number | undefined {
+function serveFreeWorkers(state: PlanState, lane: Lane, commands: Command[]): number | undefined {
   const { rateWindow, totals } = state;
-  for (let worker = freeWorker(state, windows); worker; worker = freeWorker(state, windows)) {
-    const window = nextWindow(state, windows);
+  const windows = lane.windows as WindowState;
+  for (let worker = freeWorker(state, lane); worker; worker = freeWorker(state, lane)) {
+    const window = nextWindow(state, lane);
     if (!window) return windows.waiting.oldest?.dueAt;
     const count = Math.min(window.tasks.size, worker.remainingTasks);
     if (rateWindow && count > remainingInWindow(rateWindow)) return nextAllowedAt(rateWindow);
@@ -40,13 +45,10 @@ function serveFreeWorkers(state: PlanState, windows: WindowState, commands: Comm
 }
 
 /** Returns the least loaded worker that can begin a window. */
-function freeWorker(
-  { workersByLoad, workers, concurrency }: PlanState,
-  windows: WindowState,
-): WorkerLedger | undefined {
+function freeWorker({ workersByLoad, workers, concurrency }: PlanState, lane: Lane): WorkerLedger | undefined {
   for (let at = 0; at < workersByLoad.size; at++) {
-    const id = workersByLoad.at(at) as WorkerId;
-    if (windowsOf(windows, id).length < concurrency) return workers.get(id);
+    const worker = workers.get(workersByLoad.at(at) as WorkerId) as WorkerLedger;
+    if (windowsOf(lane.windows as WindowState, worker.id).length < concurrency && serves(worker, lane)) return worker;
   }
   return undefined;
 }

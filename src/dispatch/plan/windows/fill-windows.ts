@@ -1,9 +1,11 @@
 import type { Window } from '../../../queue/windows/waiting-windows.js';
 import type { WindowQueue } from '../../../queue/windows/window-queue.js';
 import { markFeedChanged } from '../model/change-tracking.js';
+import type { Lane } from '../model/lanes.js';
 import { type Feed, type PlanState, sourceDemand } from '../model/plan-state.js';
 import { resultRoom } from '../model/result-room.js';
 import type { WindowState } from '../model/window-state.js';
+import { mostUrgent } from '../rules/call-priority.js';
 import { nextFeed, updateRanking } from '../rules/fairness.js';
 import { markFeeds } from '../rules/routing.js';
 
@@ -31,11 +33,12 @@ const isSpent = ({ queue, sourceOpen, window, credits }: Feed): boolean =>
   queue.ready > 0 || !sourceOpen || (window > 0 && credits === 0);
 
 /** Updates the ranks of the feeds that have changed, and which of them are stalled. */
-export function reviewFeeds(state: PlanState, windows: WindowState): void {
-  updateRanking(state, (feed) => canStage(windows, feed));
+export function reviewFeeds(state: PlanState): void {
+  updateRanking(state, (feed) => canStage(state.windows as WindowState, feed));
   const { feeds } = state.changed;
   for (let at = 0; at < feeds.size; at++) {
     const feed = feeds.at(at);
+    const windows = (feed.lane ?? state).windows as WindowState;
     if (queueOf(feed).staged.size > 0 && !feed.isRanked && isSpent(feed)) windows.stalled.add(feed.id);
     else windows.stalled.delete(feed.id);
   }
@@ -45,10 +48,11 @@ export function reviewFeeds(state: PlanState, windows: WindowState): void {
  * Fills windows from the queues, and returns the one that should go next, if any. Call it only while a worker is free:
  * until then, tasks stay where priorities and the fair shares of feeds apply.
  */
-export function nextWindow(state: PlanState, windows: WindowState): Window | undefined {
+export function nextWindow(state: PlanState, lane: Lane): Window | undefined {
+  const windows = lane.windows as WindowState;
   const { waiting, stalled } = windows;
-  while (wantsTasks(state, windows) && stageTasks(state, windows));
-  reviewFeeds(state, windows);
+  while (wantsTasks(state, windows) && stageTasks(state, windows, lane));
+  reviewFeeds(state);
   const { oldest } = waiting;
   const [full] = waiting.full;
   const overdue = oldest && oldest.dueAt <= state.now ? oldest : undefined;
@@ -67,9 +71,10 @@ function wantsTasks({ now }: PlanState, { waiting: { full, oldest } }: WindowSta
 }
 
 /** Stages tasks of the feed whose turn it is. Returns false if no feed has any. */
-function stageTasks(state: PlanState, windows: WindowState): boolean {
-  const feed = nextFeed(state, (each) => canStage(windows, each));
-  if (!feed) return false;
+function stageTasks(state: PlanState, windows: WindowState, lane: Lane): boolean {
+  const next = nextFeed(state, (each) => canStage(windows, each), lane);
+  if (!next) return false;
+  const feed = mostUrgent(state, next, (each) => each.lane === next.lane);
   markFeedChanged(state, feed);
   feed.queue.take(windows.waiting.size, usableRoom(windows, feed));
   if (feed.routed) markFeeds(state, feed.routed.router.touched);

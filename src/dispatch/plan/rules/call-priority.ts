@@ -1,0 +1,43 @@
+import { FifoQueue } from '../../../queue/fifo-queue.js';
+import { goesBefore, PriorityQueue } from '../../../queue/priority-queue.js';
+import { WindowQueue } from '../../../queue/windows/window-queue.js';
+import { markForRanking } from '../model/change-tracking.js';
+import type { Feed, PlanState } from '../model/plan-state.js';
+
+/** Lets priorities count in a feed, if it is one of calls. Until a call has a priority, their queues are the cheapest. */
+export function rankCalls(state: PlanState, feed: Feed): void {
+  if (feed.window > 0) return;
+  state.rankedCalls = [...(state.rankedCalls ?? []), feed];
+  const { queue } = feed;
+  const outer = queue instanceof WindowQueue ? queue : undefined;
+  const plain = outer?.inner ?? queue;
+  if (!(plain instanceof FifoQueue)) return;
+  const ranked = new PriorityQueue();
+  const { returned } = plain;
+  const tasks = plain.clear();
+  ranked.putBack(tasks.splice(0, returned));
+  for (const task of tasks) ranked.push(task);
+  if (outer) outer.inner = ranked;
+  else feed.queue = ranked;
+}
+
+/**
+ * The calls of one solver may be in several feeds. Returns the one that gets the turn of `feed`: of those that `fit`, the
+ * one whose next call has another priority and ranks highest.
+ */
+export function mostUrgent(state: PlanState, feed: Feed, fits: (feed: Feed) => boolean): Feed {
+  if (feed.window > 0) return feed;
+  let best = feed;
+  for (const other of state.rankedCalls ?? []) {
+    const [head, rival] = [best.queue.peek(1), other.queue.peek(1)];
+    if (!head || !rival || !other.isRanked || other.solver !== feed.solver || !fits(other)) continue;
+    if (rival.priority !== head.priority && goesBefore(rival, head)) best = other;
+  }
+  if (best !== feed && best.lane === feed.lane) {
+    // The turn is paid from the account that had it. Otherwise it would stay first, and no stream would get a turn.
+    [best.chargedMs, feed.chargedMs] = [feed.chargedMs, best.chargedMs];
+    markForRanking(state, feed);
+    markForRanking(state, best);
+  }
+  return best;
+}

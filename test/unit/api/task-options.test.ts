@@ -1,0 +1,105 @@
+import { OptionError, openPool, QueueFullError, type TaskOptions, TaskTimeoutError } from 'rearguard';
+import { inlineBatchWorker } from 'rearguard/testing';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { all, expectConservation, latest } from '../../support/mission.js';
+import { after, finish, open } from './virtual-pool.js';
+
+beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+afterEach(() => void vi.useRealTimers());
+
+it.each<[string, Record<string, TaskOptions>, string]>([
+  [
+    'a priority ranks a call among plain ones',
+    { a: {}, b: {}, c: { priority: -1 }, d: { priority: 1 }, e: {} },
+    'a@0 d@1 b@2 e@3 c@4',
+  ],
+  [
+    'and among calls with keys',
+    { a: {}, b: { key: 1 }, c: { priority: 2 }, d: { priority: 3 }, e: { id: 'e', priority: 1 }, f: { priority: -1 } },
+    'a@0 d@1 c@2 e@3 b@4 f@5',
+  ],
+  ['calls of one key keep their order', { a: {}, b: { key: 1 }, c: { key: 1, priority: 9 } }, 'a@0 b@1 c@2'],
+  [
+    'a delayed call holds no worker and no key',
+    { a: { delay: 5000, key: 1 }, b: { key: 1 }, c: { delay: 3000 } },
+    'b@0 c@3 a@5',
+  ],
+  [
+    'a delay does not count as waiting time',
+    { 'a++++': {}, b: { delay: 4000, priority: 1 }, c: {} },
+    'a++++@0 c@5 b@6',
+  ],
+  ['a delayed call keeps its id', { 'a++': { id: 'x' }, b: { id: 'x', delay: 1000 } }, 'a++@0'],
+  ['a retry is not delayed again', { 'a!': { delay: 2000, retry: { attempts: 2 } } }, 'a!@2 a!@3'],
+  ['one machine ignores labels', { a: { on: 'gpu' }, b: { on: 'gpu' }, c: {} }, 'a@0 b@1 c@2'],
+])('%s', async (_name, calls, expected) => {
+  const { pool, begun } = await open({ size: 1 });
+  await finish(...Object.entries(calls).map(([task, options]) => pool.run(task, options)), pool.close());
+  expect(begun()).toBe(expected);
+  expectConservation(latest(pool.status$));
+});
+
+it('urgent calls leave a stream its share', async () => {
+  const { pool, begun } = await open({ size: 1 });
+  const calls = [...'abcdefgh'].map((task) => pool.run(task, { priority: 99 }));
+  await finish(...calls, pool.run('k', { key: 1 }), pool.map(['x', 'y'], { on: 'gpu' }));
+  expect(begun()).toMatch(/y.*h.*k/);
+  await finish(pool.close());
+});
+
+it('priorities decide what goes into a window', async () => {
+  const pool = openPool(
+    inlineBatchWorker((tasks: number[]) => tasks.map(() => tasks.join())),
+    { size: 1, window: { size: 2 } },
+  );
+  const calls = [0, 1, 2, 3].map((priority) => pool.run(priority, { priority }));
+  expect(await finish(...calls, pool.close())).toEqual(['1,0', '1,0', '3,2', '3,2', undefined]);
+});
+
+it.each(['signal', 'terminate'])('a delayed call counts as queued, until %s cancels it', async (how) => {
+  const { pool, begun } = await open({ size: 1, maxQueue: 0 });
+  const abort = new AbortController();
+  const call = pool.run('a', { delay: 60_000, signal: abort.signal });
+  await expect(pool.run('b')).rejects.toThrow(QueueFullError);
+  expect([pool.queued, latest(pool.status$)]).toMatchObject([1, { queued: 1, waitingRetry: 0, retried: 0 }]);
+  const [reason] = await finish(
+    call,
+    after(10, () => (how === 'signal' ? abort.abort('no') : pool.terminate('no'))),
+  );
+  expect([reason, begun(), Date.now() < 60_000]).toEqual(['no', '', true]);
+  expect(latest(pool.status$)).toMatchObject({ queued: 0, waitingRetry: 0, cancelled: 1 });
+  await finish(pool.close());
+});
+
+it.each([
+  ['priority', Number.NaN],
+  ['delay', -1],
+  ['on', ''],
+  ['onProgress', 1],
+])('refuses %s: %s', async (option, given) => {
+  const { pool } = await open({ size: 1 });
+  await expect(pool.run('a', { [option]: given })).rejects.toThrow(`${option} must be`);
+  await finish(pool.close());
+});
+
+describe('timeout as a function', () => {
+  it('gives each task and each child its own limit, or none', async () => {
+    const { pool } = await open({ size: 1 });
+    const limits: Record<string, number> = { a: 500, 'b>c>d!': 5000, c: 300 };
+    const failed: unknown[] = [];
+    const results = pool.map(['a', 'b>c>d!', 'e++++++'], {
+      timeout: (task) => limits[task],
+      retry: { attempts: 2, when: (error) => !(error instanceof TaskTimeoutError) },
+      deadLetters: { next: ({ error }) => failed.push(error) },
+    });
+    expect(await finish(results)).toEqual([['B>C>D!', 'E++++++', 'D!']]);
+    expect(failed).toMatchObject([{ timeout: 500 }, { timeout: 300 }]);
+    await finish(pool.close());
+  });
+
+  it('errors the stream if it returns no time', async () => {
+    const { pool } = await open({ size: 1 });
+    const [error] = await finish(all(pool.solve(['a'], { timeout: () => 0 })), pool.close());
+    expect(error).toBeInstanceOf(OptionError);
+  });
+});

@@ -1,0 +1,102 @@
+import { openPool, type Solve, TaskError } from 'rearguard';
+import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { finish, wait } from './virtual-pool.js';
+
+beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+afterEach(() => void vi.useRealTimers());
+
+const BURST = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
+const flood = (report: (value: unknown) => void): void => {
+  for (let i = 0; i <= 999; i++) report(i);
+};
+
+/** Returns the reports of a call, followed by its result or error. */
+async function seenOf(solve: Solve<number, unknown>, timeout?: number): Promise<unknown[]> {
+  const pool = openPool(inlineWorker(solve), { size: 1 });
+  const seen: unknown[] = [];
+  const note = (value: unknown) => seen.push(value);
+  await finish(pool.run(0, { onProgress: note, timeout }).then(note, note), pool.close());
+  return seen;
+}
+
+it('a hot loop sends a few reports, and the last one before the result', async () => {
+  expect(await seenOf((_task, { report }) => flood(report))).toEqual([...BURST, 999, undefined]);
+});
+
+it('sends the last report before an error', async () => {
+  const seen = await seenOf((_task, { report }) => {
+    flood(report);
+    throw new Error('no');
+  });
+  expect(seen).toEqual([...BURST, 999, expect.any(TaskError)]);
+});
+
+it('sends a report that had to wait while the task awaits, and none after its timeout', async () => {
+  const seen = await seenOf(async (_task, { report }) => {
+    flood(report);
+    await wait(200);
+    report('late');
+  }, 100);
+  expect(seen).toMatchObject([...BURST, 999, { name: 'TaskTimeoutError' }]);
+});
+
+it.each([false, true])('a report that cannot be cloned fails its task (has to wait: %s)', async (waits) => {
+  const seen = await seenOf(async (_task, { report }) => {
+    if (waits) flood(report);
+    report(() => 1);
+    await wait(200);
+  });
+  expect(seen.at(-1)).toMatchObject({ cause: { name: 'DataCloneError' } });
+});
+
+it('a stream gets the last report of each tiny task, with the task', async () => {
+  const pool = openPool(
+    inlineWorker((_task: number, { report }) => flood(report)),
+    { size: 1, batch: 10 },
+  );
+  const last: unknown[] = [];
+  await finish(
+    pool.map(BURST, {
+      onProgress: (value, task) => {
+        last[task] = value;
+      },
+    }),
+  );
+  expect(last).toEqual(BURST.map(() => 999));
+  await finish(pool.close());
+});
+
+it('what onProgress throws ends its call or stream, and aborts the task', async () => {
+  const signals: AbortSignal[] = [];
+  const pool = openPool(
+    inlineWorker((_task: number, { report, signal }) => {
+      signals.push(signal);
+      report(1);
+      return wait(100);
+    }),
+  );
+  const onProgress = () => {
+    throw 'no';
+  };
+  expect(await finish(pool.run(0, { onProgress }), pool.map([0], { onProgress }))).toEqual(['no', 'no']);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
+  await finish(pool.close());
+});
+
+it('a window reports for each of its tasks', async () => {
+  const pool = openPool(
+    inlineBatchWorker((tasks: number[], { report }) => {
+      report('half');
+      return tasks;
+    }),
+    { window: { size: 2 } },
+  );
+  const onProgress = vi.fn();
+  await finish(pool.map([1, 2], { onProgress }));
+  expect(onProgress.mock.calls).toEqual([
+    ['half', 1],
+    ['half', 2],
+  ]);
+  await finish(pool.close());
+});
