@@ -70,7 +70,12 @@ function unit() {
 }
 
 /** The pages of the documentation site are tested in Chromium only: they use nothing that differs between browsers. */
-const ONLY_CHROMIUM = ['test/browser/site.test.ts', 'test/browser/comlink.test.ts', 'test/browser/report.test.ts'];
+const ONLY_CHROMIUM = [
+  'test/browser/site.test.ts',
+  'test/browser/comlink.test.ts',
+  'test/browser/report.test.ts',
+  'test/browser/board.test.ts',
+];
 
 /** The tests in the browsers that are installed. `npm test` says at its end which are missing. In CI, their tests fail. */
 function browserProjects() {

@@ -43,7 +43,11 @@ const ROOMS = {
     uses: ['journal', 'api', 'compose', 'pool', 'quorum', 'results', 'options', 'runtime', 'wire', 'interop', 'errors'],
     knows: ['link'],
   },
-  command: { uses: ['api', 'options', 'runtime', 'errors', 'terminal', 'report', 'journal', 'nats'], knows: [] },
+  board: { uses: ['errors', 'options', 'report', 'terminal'], knows: ['nats'] },
+  command: {
+    uses: ['board', 'api', 'options', 'runtime', 'errors', 'terminal', 'report', 'journal', 'nats'],
+    knows: [],
+  },
 };
 const ENTRY_POINTS = '^src/(index|worker|testing|terminal|report|otel|plugin|journal|nats)\\.ts$';
 
@@ -96,7 +100,7 @@ module.exports = {
       name: 'nats-stands-apart',
       comment: 'Who does not import rearguard/nats loads nothing of it, not even types.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/nats(/|\\.ts$)|^src/command/' },
+      from: { path: '^src/', pathNot: '^src/nats(/|\\.ts$)|^src/(board|command)/' },
       to: { path: '^src/nats/|node_modules/@nats-io/|^@nats-io/' },
     },
     {
@@ -116,9 +120,9 @@ module.exports = {
     {
       name: 'node-in-its-room',
       comment:
-        'Built-in modules of Node stay in runtime/node, so that browser bundles need none; journal/, nats/, plugin/, report/ and command/ are for Node alone.',
+        'Built-in modules of Node stay in runtime/node, so that browser bundles need none; journal/, nats/, board/, plugin/, report/ and command/ are for Node alone.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(runtime/node|journal|nats|plugin|report|command)/' },
+      from: { path: '^src/', pathNot: '^src/(runtime/node|journal|nats|board|plugin|report|command)/' },
       to: { dependencyTypes: ['core'] },
     },
     {
@@ -144,9 +148,9 @@ module.exports = {
     {
       name: 'optional-parts-stay-outside',
       comment:
-        'terminal/, report/, otel/ and plugin/ need packages or files that not everybody wants: only their entry points and the command load them.',
+        'terminal/, report/, otel/ and plugin/ need packages or files that not everybody wants: only their entry points, the board and the command load them.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(terminal|report|otel|plugin|command)(/|\\.ts$)' },
+      from: { path: '^src/', pathNot: '^src/(terminal|report|otel|plugin|board|command)(/|\\.ts$)' },
       to: { path: '^src/(terminal|report|otel|plugin)/' },
     },
     {

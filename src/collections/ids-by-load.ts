@@ -6,16 +6,20 @@ interface Load {
   load: number;
 }
 
+/** A longer block is cut in two. The workers of one machine fit into one. */
+const LONGEST_BLOCK = 512;
+
 /**
- * Ids of workers, sorted by load and then by id. Finding a position takes logarithmic time. Changing a load takes one
- * step for each worker that is passed.
+ * Ids of workers, sorted by load and then by id. They are kept in blocks, so that a change moves the entries of two
+ * blocks at most, even with the slots of a thousand hosts.
  */
 export class SortedIds {
-  private readonly order: Load[] = emptyArray();
+  /** A block is empty only if it is the only one. */
+  private readonly blocks: Load[][] = [emptyArray()];
   private readonly known = new Map<number, Load>();
 
   get size(): number {
-    return this.order.length;
+    return this.known.size;
   }
 
   has(id: number): boolean {
@@ -24,64 +28,98 @@ export class SortedIds {
 
   /** The entry with the lowest load; undefined if there is none. */
   get first(): Readonly<Load> | undefined {
-    return this.order[0];
+    return this.blocks[0]?.[0];
   }
 
   /** Returns the id at a position in the order. */
   at(place: number): number | undefined {
-    return this.order[place]?.id;
+    let rest = place;
+    for (let i = 0; i < this.blocks.length; i++) {
+      const block = this.blocks[i] as Load[];
+      if (rest < block.length) return block[rest]?.id;
+      rest -= block.length;
+    }
+    return undefined;
   }
 
   /** Returns how many entries have a lower load. */
   below(load: number): number {
-    return this.find(load, Number.NEGATIVE_INFINITY);
+    let i = this.blockOf(load, Number.NEGATIVE_INFINITY);
+    let count = find(this.blocks[i] as Load[], load, Number.NEGATIVE_INFINITY);
+    while (i > 0) count += (this.blocks[--i] as Load[]).length;
+    return count;
   }
 
   set(id: number, load: number): void {
-    const { order, known } = this;
+    const { blocks, known } = this;
     let entry = known.get(id);
     if (entry?.load === load) return;
-    let at = order.length;
-    if (entry) {
-      at = this.find(entry.load, id);
+    if (entry && blocks.length === 1) {
+      const block = blocks[0] as Load[];
+      const at = find(block, entry.load, id);
       entry.load = load;
-    } else {
-      entry = { id, load };
-      known.set(id, entry);
-      order.push(entry);
+      return slide(block, at, entry);
     }
-    for (; at > 0 && goesBefore(entry, order[at - 1] as Load); at--) order[at] = order[at - 1] as Load;
-    const last = order.length - 1;
-    for (; at < last && goesBefore(order[at + 1] as Load, entry); at++) order[at] = order[at + 1] as Load;
-    order[at] = entry;
+    if (entry) this.remove(entry);
+    entry = { id, load };
+    known.set(id, entry);
+    const i = this.blockOf(load, id);
+    const block = blocks[i] as Load[];
+    block.splice(find(block, load, id), 0, entry);
+    if (block.length > LONGEST_BLOCK) blocks.splice(i + 1, 0, block.splice(LONGEST_BLOCK / 2));
   }
 
   delete(id: number): void {
     const entry = this.known.get(id);
     if (!entry) return;
     this.known.delete(id);
-    this.order.splice(this.find(entry.load, id), 1);
+    this.remove(entry);
   }
 
   copy(): SortedIds {
     const copy = new SortedIds();
-    for (const { id, load } of this.order) copy.set(id, load);
+    for (const block of this.blocks) for (const { id, load } of block) copy.set(id, load);
     return copy;
   }
 
-  /** Returns the position of the first entry that does not come before this load and id. */
-  private find(load: number, id: number): number {
-    const { order } = this;
+  private remove({ id, load }: Load): void {
+    const i = this.blockOf(load, id);
+    const block = this.blocks[i] as Load[];
+    block.splice(find(block, load, id), 1);
+    if (block.length === 0 && this.blocks.length > 1) this.blocks.splice(i, 1);
+  }
+
+  /** Returns the index of the block in which this load and id belong. */
+  private blockOf(load: number, id: number): number {
     let low = 0;
-    let high = order.length;
-    while (low < high) {
+    for (let high = this.blocks.length - 1; low < high; ) {
       const middle = (low + high) >> 1;
-      const each = order[middle] as Load;
-      if (each.load < load || (each.load === load && each.id < id)) low = middle + 1;
+      if (goesBefore(this.blocks[middle]?.at(-1) as Load, load, id)) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 }
 
-const goesBefore = (a: Load, b: Load): boolean => a.load < b.load || (a.load === b.load && a.id < b.id);
+/** Returns the position of the first entry that does not come before this load and id. */
+function find(block: readonly Load[], load: number, id: number): number {
+  let low = 0;
+  for (let high = block.length; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (goesBefore(block[middle] as Load, load, id)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Moves an entry whose load has changed to its place, without allocating anything. */
+function slide(block: Load[], from: number, entry: Load): void {
+  const { load, id } = entry;
+  let at = from;
+  for (; at > 0 && !goesBefore(block[at - 1] as Load, load, id); at--) block[at] = block[at - 1] as Load;
+  for (; at < block.length - 1 && goesBefore(block[at + 1] as Load, load, id); at++) block[at] = block[at + 1] as Load;
+  block[at] = entry;
+}
+
+const goesBefore = (entry: Load, load: number, id: number): boolean =>
+  entry.load < load || (entry.load === load && entry.id < id);

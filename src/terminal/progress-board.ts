@@ -2,11 +2,13 @@ import type { Colors } from 'picocolors/types.js';
 import type { PoolStatus, WorkerStatus } from '../contract/pool-status.js';
 import { fitted, type Piece } from './fit-line.js';
 import { about, count, duration, number, percent, perSecond, span } from './format-numbers.js';
-import { finishedOf, type Scene, settledOf, troubles } from './progress-lines.js';
+import { finishedOf, isPresent, type Scene, settledOf, troubles } from './progress-lines.js';
 
 const LEVELS = [...'▁▂▃▄▅▆▇█'];
 const SPINNER = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
 const MOST_WORKERS = 32;
+const WORKERS = { one: 'worker', many: 'workers' };
+const HOSTS = { one: 'host', many: 'hosts' };
 
 /** Returns the lines of the board: progress, workers, problems and the user's details. */
 export function board(status: PoolStatus, scene: Scene): string[] {
@@ -41,8 +43,9 @@ function progress(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scen
 }
 
 /** Names a state that the user may not expect. */
-function state({ phase, closing, paused }: PoolStatus, colors: Colors): Piece | undefined {
+function state({ phase, closing, paused, storageFull }: PoolStatus, colors: Colors): Piece | undefined {
   if (phase === 'failed') return { text: 'stopping', paint: colors.red };
+  if (storageFull) return { text: 'storage full', paint: colors.red };
   if (closing) return { text: 'draining', paint: colors.yellow };
   return paused ? { text: 'paused', paint: colors.yellow } : undefined;
 }
@@ -55,11 +58,17 @@ function crew({ workers, inFlight, queued, ranMs }: PoolStatus, { columns, color
       shown.map((worker) => paintOf(worker, colors)(level(worker))).join('') +
       (workers.length > MOST_WORKERS ? '…' : ''),
   };
-  const here = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost');
+  const here = workers.filter(isPresent);
+  const areHosts = workers.some(({ host }) => host);
+  const onHosts = here.flatMap(({ host }) => host?.workers ?? []).filter(isPresent);
   return fitted(
     [
       bars,
-      { text: `${count(here.length, { one: 'worker', many: 'workers' })}: ${states(workers)}` },
+      {
+        text:
+          workers.length > 0 ? `${count(here.length, areHosts ? HOSTS : WORKERS)}: ${states(workers)}` : 'no workers',
+      },
+      onHosts.length > 0 ? { text: count(onHosts.length, WORKERS), rank: 1 } : undefined,
       { text: `${number(inFlight)} in flight, ${number(queued)} queued`, paint: colors.dim, rank: 1 },
       ranMs && { text: `a task takes ${span(ranMs.p50)}, 1 in 100 ${span(ranMs.p99)}`, paint: colors.dim, rank: 2 },
     ],

@@ -1,5 +1,5 @@
 import type { Colors } from 'picocolors/types.js';
-import type { PoolStatus } from '../contract/pool-status.js';
+import type { PoolStatus, WorkerStatus } from '../contract/pool-status.js';
 import { fitted } from './fit-line.js';
 import { about, count, duration, number, percent, perSecond, type Unit } from './format-numbers.js';
 
@@ -12,6 +12,8 @@ export interface Scene {
   readonly columns: number;
   readonly colors: Colors;
 }
+
+export const isPresent = ({ state }: Pick<WorkerStatus, 'state'>): boolean => state !== 'stopped' && state !== 'lost';
 
 /** Tasks that need no more work. */
 export const settledOf = ({ done, failed, cancelled }: PoolStatus): number => done + failed + cancelled;
@@ -44,6 +46,7 @@ export function logLine(status: PoolStatus, { unit, elapsedMs, details }: Scene)
   const remaining = etaMs === undefined || total === undefined || settled >= total ? undefined : `${about(etaMs)} left`;
   const words = [
     status.closing ? 'draining' : status.paused ? 'paused' : undefined,
+    status.storageFull && 'storage full',
     position,
     perSecond(rate),
     remaining,

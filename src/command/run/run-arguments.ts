@@ -1,8 +1,11 @@
 import type { PoolOptions, Rate, SolveOptions } from '../../contract/pool-options.js';
+import { CONNECTION_FLAGS, type ConnectionFlags } from '../../nats/command/connection-flags.js';
 import {
   duration,
   fileUrl,
   type Given,
+  type ListenAddress,
+  listenAddress,
   oneOf,
   parseCommandLine,
   UNITS,
@@ -12,6 +15,7 @@ import {
 } from '../../runtime/node/command-line.js';
 
 export const RUN_HELP = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
+rearguard run --nats URL --name NAME [FILE…]  on hosts: see rearguard host -h
   --lines           tasks and text results are plain lines instead of JSON
   --outcomes        print each task with its result or error, not only results
   --ordered         print the results in the order of the tasks
@@ -30,9 +34,8 @@ export const RUN_HELP = `rearguard run WORKER [FILE…]  solves each line of FIL
   --journal FILE    keep all outcomes in FILE, so that a killed run can go on
   --resume          continue the journal (--retry-failed: also redo failures)
   --id FIELD        what names a task in the journal        (default: all of it)
-  --progress WHEN   auto (on a terminal), always, never
-  --report FILE     write a page about the run to FILE
-  --trace FILE      write what ran when to FILE, for https://ui.perfetto.dev
+  --progress WHEN   auto, always, never (--board :PORT: as a page with /metrics)
+  --report FILE     write a page about the run (--trace FILE: for Perfetto)
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
 
 const OPTIONS = {
@@ -58,12 +61,27 @@ const OPTIONS = {
   progress: { type: 'string' },
   report: { type: 'string' },
   trace: { type: 'string' },
+  board: { type: 'string' },
+  nats: { type: 'string' },
+  name: { type: 'string' },
+  ...CONNECTION_FLAGS,
   help: { type: 'boolean', short: 'h' },
 } as const;
 
+/** What is set where the workers are. */
+const OF_HOSTS = ['size', 'concurrency', 'isolation', 'recycle'] as const;
+
+/** The hosts of a pool, and how to reach them. */
+export interface Hosts {
+  readonly servers: string;
+  readonly name: string;
+  readonly login: ConnectionFlags;
+}
+
 /** What `rearguard run` has to do. */
 export interface RunArguments {
-  readonly worker: URL;
+  /** Who solves the tasks: a worker file on this machine, or hosts. */
+  readonly worker: URL | Hosts;
   /** Files with tasks; `-` is standard input. */
   readonly files: readonly string[];
   /** Whether tasks are lines of text instead of JSON, and results that are text are printed as they are. */
@@ -78,6 +96,7 @@ export interface RunArguments {
   readonly progress: 'auto' | 'always' | 'never';
   readonly report: string | undefined;
   readonly trace: string | undefined;
+  readonly board: ListenAddress | undefined;
   readonly options: PoolOptions & Pick<SolveOptions<unknown, unknown>, 'solver' | 'ordered' | 'retry' | 'timeout'>;
 }
 
@@ -89,13 +108,13 @@ export interface RunArguments {
 export function readRunArguments(args: readonly string[]): RunArguments | undefined {
   const { given, others } = parseCommandLine(args, OPTIONS, true);
   if (given.help) return undefined;
-  const [worker, ...files] = others;
-  if (worker === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
+  const worker = given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]);
+  const files = others.slice(worker instanceof URL ? 1 : 0);
   if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
     throw new UsageError('--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines');
   }
   return {
-    worker: fileUrl(worker),
+    worker,
     files: files.length > 0 ? files : ['-'],
     lines: given.lines ?? false,
     outcomes: given.outcomes ?? false,
@@ -107,8 +126,30 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
     progress: oneOf('progress', given.progress, ['auto', 'always', 'never']) ?? 'auto',
     report: given.report,
     trace: given.trace,
+    board: listenAddress('board', given.board),
     options: poolOptions(given),
   };
+}
+
+function workerOf(given: Given<typeof OPTIONS>, file: string | undefined): URL {
+  const useless = ['name', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
+  if (useless) throw new UsageError(`--${useless} needs --nats URL`);
+  if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
+  return fileUrl(file);
+}
+
+function hostsOf(given: Given<typeof OPTIONS>, servers: string, first = ''): Hosts {
+  const { name } = given;
+  if (/\.[cm]?[jt]s$/.test(first)) {
+    const named = `--name ${name ?? 'NAME'}`;
+    throw new UsageError(
+      `with --nats, the hosts have the worker file: start rearguard host ${named} --worker ${first}, and give only ${named} here`,
+    );
+  }
+  const misplaced = OF_HOSTS.find((option) => option in given);
+  if (misplaced) throw new UsageError(`with --nats, each host sets --${misplaced}: give it to rearguard host`);
+  if (name === undefined) throw new UsageError('--nats needs --name NAME: the name that rearguard host was given');
+  return { servers, name, login: given };
 }
 
 function journalOf(given: Given<typeof OPTIONS>): RunArguments['journal'] {
