@@ -1,27 +1,22 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type Observable, Subject } from 'rxjs';
+import type { Broker, Connector } from '../../contract/broker.js';
 import type { LogLine } from '../../contract/log-line.js';
+import type { HostDetails } from '../../contract/pool-status.js';
 import type { Quorum } from '../../contract/quorum.js';
-import type { PoolCore } from '../../pool/pool-types.js';
+import { describeThrown } from '../../errors/describe-thrown.js';
+import { TeardownError } from '../../errors/error-classes.js';
+import type { Ending } from '../../pool/pool-types.js';
 import { statusStream } from '../../pool/status/status-stream.js';
-import type { NatsConnect } from '../options/nats-options.js';
-import { type Connected, connected } from '../store/connect.js';
-import { asConnectionError, ConnectionError } from '../store/connection-errors.js';
-import { onConnectionClosed, onConnectionEvents } from '../store/connection-events.js';
-import type { Subjects } from '../store/subjects.js';
-import { isMissing } from '../store/transient-errors.js';
-import { untilRunIsThere } from './await-run.js';
+import { RunDeletedError } from '../nats-errors.js';
+import type { CheckedHost } from '../options/check-nats-options.js';
+import { type ControllerNotice, type HostNotice, itemAt, type Parting, type Terms } from '../protocol/messages.js';
+import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
+import { allControllers, allHosts, oneHost, sessionId } from '../protocol/subjects.js';
+import { HostCrew } from './host-crew.js';
+import { batchesOf } from './host-model.js';
+import { HostSession } from './host-session.js';
 import type { HostPhase, HostStatus, WorkerHost } from './host-types.js';
-import { ChunkConsumer } from './serve-run.js';
-
-export interface HostLifecycleConfig {
-  readonly connection: NatsConnect;
-  readonly name: string;
-  readonly names: Subjects;
-  readonly host: string;
-  readonly slots: number;
-  readonly core: PoolCore;
-}
 
 /** A host, from connecting to leaving. */
 export class HostLifecycle implements WorkerHost {
@@ -30,130 +25,204 @@ export class HostLifecycle implements WorkerHost {
   readonly quorum$: Observable<Quorum>;
   readonly logs$: Observable<LogLine>;
   readonly closed: Promise<void>;
-  phase: HostPhase = 'connecting';
   readonly changed$: Subject<void> = new Subject();
-  private readonly config: HostLifecycleConfig;
-  private readonly abortController = new AbortController();
-  private consumer: ChunkConsumer | undefined;
-  private connection: Connected | undefined;
-  private unsubscribe: (() => void) | undefined;
-  /** Ends the host. Only the first call has an effect, so it decides how `closed` settles. */
-  private end: (how: 'closed' | 'over' | { readonly reason: unknown } | { readonly error: unknown }) => void = () =>
-    undefined;
+  private readonly options: CheckedHost;
+  private readonly connector: Connector;
+  /** Unlike the name, it is new after each start. */
+  private readonly hostId: string;
+  private readonly crew: HostCrew;
+  private readonly sessions = new Map<string, HostSession>();
+  private readonly disconnect: (done: () => void) => void;
+  private broker: Broker | undefined;
+  private serial = 0;
+  private stage: 'open' | 'leaving' | 'disconnecting' | 'gone' = 'open';
+  private isTerminated = false;
+  private failure: Ending;
+  private settle: () => void = () => undefined;
 
-  constructor(config: HostLifecycleConfig) {
-    const { core, host } = config;
-    this.config = config;
+  constructor(options: CheckedHost, host: string, connector: Connector) {
+    this.options = options;
     this.host = host;
-    this.quorum$ = core.quorum$;
-    this.logs$ = core.logs$;
+    this.connector = connector;
+    this.hostId = connector.uniqueId();
+    this.crew = new HostCrew(options, {
+      ready: () => this.announce(),
+      changed: () => this.update(),
+      failed: (error) => this.fail(error),
+    });
+    this.quorum$ = this.crew.membership.quorum$;
+    this.logs$ = this.crew.logs$.asObservable();
+    this.logs$.subscribe((line) => this.forward(line));
     this.status$ = statusStream(this);
-    core.changed$.subscribe(() => {
-      const refused = core.phase === 'failed' ? core.refusal() : undefined;
-      if (refused) this.end({ error: refused.error });
-      this.changed$.next();
+    this.closed = new Promise((resolve, reject) => {
+      this.settle = () => (this.failure ? reject(this.failure.error) : resolve());
     });
-    const ended = new Promise<Parameters<typeof this.end>[0]>((resolve) => {
-      this.end = resolve;
-    });
-    this.closed = this.run(ended);
     // Avoids an unhandled rejection if the caller never uses `closed`.
     this.closed.catch(() => undefined);
+    this.disconnect = connector.connect({
+      role: 'host',
+      pool: options.name,
+      name: host,
+      connected: (broker) => this.listen(broker),
+      reconnected: () => this.announce(),
+      failed: (error) => this.cutOff(error),
+    });
+    this.crew.crew.start();
+    this.crew.update();
+  }
+
+  get phase(): HostPhase {
+    if (this.stage === 'gone') return this.failure ? 'failed' : 'stopped';
+    if (this.stage !== 'open') return 'leaving';
+    if (!this.broker || !this.crew.isReady) return 'connecting';
+    return this.sessions.size > 0 ? 'serving' : 'waiting';
   }
 
   status(): HostStatus {
-    const { phase, host, consumer } = this;
-    const { slots, core } = this.config;
-    const { done, failed, duplicates, busyMs } = consumer?.counts ?? { done: 0, failed: 0, duplicates: 0, busyMs: 0 };
-    const { lostWorkers } = core.status();
-    return { phase, host, slots, held: consumer?.inHand ?? 0, done, failed, duplicates, busyMs, lostWorkers };
+    const { phase, host, crew, sessions } = this;
+    return { phase, host, controllers: sessions.size, ...crew.counts, ...this.details() };
   }
 
   close(): Promise<void> {
-    this.end('closed');
-    return this.closed;
+    return this.leave(undefined);
   }
 
-  terminate(reason: unknown = new DOMException('the host was terminated', 'AbortError')): Promise<void> {
-    this.end({ reason });
-    this.consumer?.abandon().catch(() => undefined);
-    return this.closed;
+  terminate(reason: unknown = 'the host was terminated'): Promise<void> {
+    this.isTerminated = true;
+    return this.leave(typeof reason === 'string' ? reason : describeThrown(reason));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  private async run(ended: Promise<Parameters<typeof this.end>[0]>): Promise<void> {
-    const serving = this.serve().catch((error: unknown) =>
-      this.end({ error: asConnectionError(error, 'the host cannot serve') }),
+  private details(): HostDetails {
+    const { relay, membership, clock } = this.crew;
+    const { labels, slots } = this.options;
+    const batches = [...relay.scheduler.active].flatMap(batchesOf);
+    const held = batches.reduce((sum, { open }) => sum + open, 0);
+    const oldestMs = batches.reduce((most, { arrivedAt }) => Math.max(most, clock.now() - arrivedAt), 0);
+    return { labels, slots, held, oldestMs, workers: membership.workerStatus() };
+  }
+
+  private listen(broker: Broker): void {
+    const { name } = this.options;
+    const listener = packetListener<ControllerNotice>(
+      (notice) => this.noticed(notice),
+      (packet) => this.received(packet),
     );
-    const how = await ended;
-    this.abortController.abort();
-    this.setPhase('leaving');
-    let failure = typeof how === 'object' && 'error' in how ? how : undefined;
-    const reason = typeof how === 'object' ? ('reason' in how ? how.reason : how.error) : undefined;
-    await serving;
-    const { consumer } = this;
-    if (how === 'closed') await consumer?.leave();
-    else await consumer?.abandon();
-    const crewFailure = await this.stopCrew(how === 'closed' || how === 'over' ? undefined : { reason });
-    failure ??= crewFailure;
-    await consumer?.end();
-    this.unsubscribe?.();
-    await this.connection?.leave();
-    this.setPhase(failure ? 'failed' : 'stopped');
-    if (failure) throw failure.error;
+    this.broker = broker;
+    broker.subscribe(allHosts(name), listener);
+    broker.subscribe(oneHost(name, this.hostId), listener);
+    this.announce();
+    this.update();
   }
 
-  /** Stops the crew: at once if `termination` is given or tasks are still in flight, else in order. Resolves with the error of a failed teardown. */
-  private stopCrew(
-    termination: { readonly reason: unknown } | undefined,
-  ): Promise<{ readonly error: unknown } | undefined> {
-    const { core } = this.config;
-    return new Promise((resolve) => {
-      if (termination) core.terminate(termination.reason, false, () => resolve(undefined));
-      else if ((this.consumer?.inHand ?? 0) > 0) {
-        core.terminate(new DOMException('the run is over', 'AbortError'), false, () => resolve(undefined));
-      } else core.close(resolve);
-    });
+  private announce(): void {
+    // Controllers need time to reconnect, too.
+    for (const session of this.sessions.values()) session.silentMs = 0;
+    const notice = writeNotice<HostNotice>({ type: 'available', hostId: this.hostId });
+    if (this.crew.isReady) this.broker?.publish(allControllers(this.options.name), notice);
   }
 
-  private async serve(): Promise<void> {
-    const { signal } = this.abortController;
-    const { connection, name, names, host, slots, core } = this.config;
-    this.connection = await connected(connection, `rearguard ${name} host ${host}`, signal);
-    if (signal.aborted) return;
-    onConnectionClosed(this.connection.nc, signal, (error) => this.end({ error }));
-    this.unsubscribe = onConnectionEvents(this.connection.nc, { refused: (error) => this.inboxRefused(error) });
-    this.setPhase('waiting');
-    const ackWaitMs = await untilRunIsThere(this.connection.nc, names, signal);
-    if (ackWaitMs === undefined) return;
-    this.setPhase('serving');
-    this.consumer = new ChunkConsumer({ connection: this.connection, names, host, slots, core }, ackWaitMs, {
-      changed: () => this.changed$.next(),
-      over: () => this.end('over'),
-      failed: (error) => this.end({ error: asConnectionError(error, 'the host cannot serve') }),
-    });
-    try {
-      await this.consumer.begin();
-    } catch (error) {
-      // The run ended while the host was joining it.
-      if (isMissing(error)) this.end('over');
-      else throw error;
-    }
+  private received(packet: Packet): void {
+    const session = this.sessions.get(packet.session);
+    if (!session) return;
+    session.silentMs = 0;
+    session.channel.receive(packet);
+    this.crew.update();
   }
 
-  /** Ends the host if it may not subscribe to its inbox. Without replies, every request would only time out. */
-  private inboxRefused(cause: Error): void {
-    const inbox = this.connection?.inboxPrefix ?? '_INBOX';
-    if (!cause.message.includes(`Subscription to "${inbox}.`)) return;
-    const why = `the server lets nobody listen to "${inbox}.>" here: give connection the inboxPrefix that is permitted`;
-    this.end({ error: new ConnectionError(why, { cause }) });
+  private noticed(notice: ControllerNotice): void {
+    if (notice.type === 'expired') return this.sessions.get(notice.session)?.drop('the host was taken for dead');
+    const { terms } = notice;
+    if (this.options.run !== undefined && terms.run?.name !== this.options.run) return;
+    const all = [...this.sessions.values()];
+    const own = all.find((each) => each.terms.controller === terms.controller);
+    const ofRun = terms.run && all.find((each) => each.terms.run?.runId === terms.run?.runId && each.isInheritable);
+    // A controller that was replaced has no say.
+    if ((ofRun?.terms.run?.epoch ?? 0) > (terms.run?.epoch ?? 0)) return;
+    if (notice.type === 'part') this.parted(own ?? ofRun, notice.parting);
+    else if (own) own.silentMs = 0;
+    else if (ofRun || (this.crew.isReady && this.stage === 'open')) this.join(terms, ofRun);
   }
 
-  private setPhase(phase: HostPhase): void {
-    this.phase = phase;
+  private join(terms: Terms, predecessor: HostSession | undefined): void {
+    const { options, connector, crew, hostId, sessions } = this;
+    const id = sessionId({ runId: '', epoch: 0, ...terms.run, hostId }, ++this.serial);
+    if (predecessor) sessions.delete(predecessor.id);
+    const host = {
+      broker: this.broker as Broker,
+      clock: connector.clock,
+      pool: options.name,
+      name: this.host,
+      slots: options.slots,
+      crew,
+      details: () => this.details(),
+      closed: () => void (sessions.delete(id) && this.update()),
+      runOver: () => this.runOver(),
+      failed: (error: unknown) => this.cutOff(error),
+    };
+    const session = new HostSession(host, id, terms, predecessor);
+    sessions.set(id, session);
+    if (this.stage !== 'open') session.leave();
+    crew.update();
+  }
+
+  private parted(session: HostSession | undefined, parting: Parting): void {
+    if (parting.how === 'kept') return session?.notify({ type: 'parted', session: session.id });
+    session?.drop('the controller has ended its work');
+    if (parting.how !== 'deleted') return this.runOver();
+    if (!session) return;
+    this.failure ??= { error: new RunDeletedError(parting.message) };
+    void this.close();
+  }
+
+  private runOver(): void {
+    if (this.options.run !== undefined) void this.close();
+  }
+
+  /** Sends a line to the controller whose task has printed it, or to all if no task has. */
+  private forward(line: LogLine): void {
+    const batch = this.crew.relay.scheduler.workers
+      .get(line.workerId)
+      ?.batches.find(({ settled, message }) => settled.some((_, at) => itemAt(message.frame.ids, at) === line.taskId));
+    for (const session of this.sessions.values())
+      if (line.taskId === undefined || session === batch?.slot.tenant) session.log(line);
+  }
+
+  private cutOff(error: unknown): void {
+    this.fail(error);
+    for (const session of [...this.sessions.values()]) session.drop('the host has lost its server');
+  }
+
+  private fail(error: unknown): void {
+    if (error instanceof TeardownError && this.isTerminated) return;
+    this.failure ??= { error };
+    void this.leave(describeThrown(error));
+  }
+
+  private leave(why: string | undefined): Promise<void> {
+    if (this.stage === 'open') this.stage = 'leaving';
+    for (const session of [...this.sessions.values()]) session.leave(why);
+    this.update();
+    return this.closed;
+  }
+
+  private update(): void {
+    const { crew, relay, logs$ } = this.crew;
+    for (const session of this.sessions.values()) session.update();
     this.changed$.next();
+    if (this.stage !== 'leaving' || this.sessions.size > 0) return;
+    if (!crew.isStopping) crew.stop();
+    if (!crew.isEmpty || this.stage !== 'leaving') return;
+    this.stage = 'disconnecting';
+    relay.limits.disarm();
+    this.disconnect(() => {
+      this.stage = 'gone';
+      logs$.complete();
+      this.changed$.next();
+      this.settle();
+    });
   }
 }

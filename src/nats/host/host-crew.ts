@@ -1,0 +1,135 @@
+import { type SchedulerLike, Subject } from 'rxjs';
+import { warn } from '#platform';
+import { createCrew } from '../../compose/create-pool.js';
+import { clockOf, openLinks } from '../../compose/open-workers.js';
+import type { LogLine } from '../../contract/log-line.js';
+import type { MemberState } from '../../contract/quorum.js';
+import type { SolverOffer } from '../../contract/solver.js';
+import type { WorkerId } from '../../contract/task.js';
+import type { Crew, CrewEvents } from '../../crew/crew.js';
+import { forcedLoss } from '../../crew/restart-policy.js';
+import { ObserverHub } from '../../dispatch/observer-hub.js';
+import { SpawnError, TeardownError } from '../../errors/error-classes.js';
+import type { Loss } from '../../link/link.js';
+import { windowLinks } from '../../link/window-link.js';
+import { noWorkersError, replacementWarning } from '../../pool/worker-events.js';
+import { PoolMembership } from '../../quorum/pool-members.js';
+import { decodeError } from '../../wire/decode-registered-error.js';
+import type { RunningLease } from '../../wire/shared-lease-state.js';
+import type { UpFrame } from '../../wire/worker-frames.js';
+import type { CheckedHost } from '../options/check-nats-options.js';
+import { newHostWorker } from './host-model.js';
+import { TaskRelay } from './task-relay.js';
+
+export interface HostCrewEvents {
+  /** The first worker is ready. */
+  ready(): void;
+  changed(): void;
+  failed(error: unknown): void;
+}
+
+/** The workers of a host, and what they have done. */
+export class HostCrew implements CrewEvents {
+  readonly crew: Crew;
+  readonly relay: TaskRelay;
+  readonly clock: SchedulerLike;
+  readonly membership: PoolMembership = new PoolMembership();
+  readonly logs$: Subject<LogLine> = new Subject();
+  readonly counts = { done: 0, failed: 0, redelivered: 0, busyMs: 0, lostWorkers: 0 };
+  isReady = false;
+  offer: SolverOffer | undefined;
+  private readonly options: CheckedHost;
+  private readonly events: HostCrewEvents;
+  private readonly observers: ObserverHub;
+  private hasWarned = false;
+
+  constructor(options: CheckedHost, events: HostCrewEvents) {
+    this.options = options;
+    this.events = events;
+    const config = { ...options, name: `rearguard ${options.name}` };
+    const clock = clockOf(options.worker);
+    const open = openLinks(options.worker, config);
+    const hasWindows = (): boolean => this.offer === 'batch';
+    this.clock = clock;
+    this.observers = new ObserverHub(() => clock.now());
+    this.crew = createCrew(config, windowLinks(open, hasWindows), clock, this);
+    this.relay = new TaskRelay({ ...options, clock, crew: this.crew, toTable: open.toTable, hasWindows });
+    open.logs?.connect(this.logs$, this.observers);
+    const heldKeys = (id: WorkerId) =>
+      this.relay.scheduler.workers.get(id)?.batches.filter(({ message }) => message.hasKeys).length;
+    open.lingering?.connect(events, this.crew, heldKeys);
+  }
+
+  /** Hands out what waits. Call this after each round of changes. */
+  update(): void {
+    const { scheduler } = this.relay;
+    scheduler.assign();
+    // One worker must start in any case: it says which solvers the host has.
+    this.crew.setWantedWorkers(this.isReady ? Math.ceil(scheduler.active.size / this.options.concurrency) : 1);
+    this.events.changed();
+  }
+
+  joined(id: WorkerId): void {
+    this.membership.workerJoined(id);
+  }
+
+  state(id: WorkerId, state: MemberState): void {
+    this.membership.workerIs(id, state);
+  }
+
+  offered(offer: SolverOffer | undefined): void {
+    if (this.isReady) return;
+    this.isReady = true;
+    this.offer = offer;
+    this.events.ready();
+  }
+
+  frame(id: WorkerId, frame: UpFrame): void {
+    const { relay, counts } = this;
+    const worker = relay.scheduler.workers.get(id);
+    if (frame.type === 'ready') relay.scheduler.workers.set(id, newHostWorker(id, this.options.recycle.afterTasks));
+    else if (frame.type === 'stopped' && frame.error)
+      this.events.failed(new TeardownError(`worker ${id} failed in teardown`, { cause: decodeError(frame.error) }));
+    else if (frame.type === 'outcomes') {
+      this.membership.workerAnswered(id, frame.values.length, frame.ranMs);
+      counts.done += frame.values.length;
+      counts.failed += frame.failed?.length ?? 0;
+      counts.busyMs += frame.ranMs;
+    }
+    if (worker) relay.receive(worker, frame);
+    this.update();
+  }
+
+  lost(id: WorkerId, loss: Loss, running: readonly RunningLease[] | undefined): void {
+    const { reason, cause } = loss;
+    const worker = this.relay.scheduler.workers.get(id);
+    this.counts.lostWorkers++;
+    this.observers.workerLost(id, loss);
+    if (worker) this.relay.workerLost(worker, loss, running);
+    if (loss.isPermanent) this.events.failed(new SpawnError(reason, { cause }));
+    else if (this.crew.isStopping)
+      this.events.failed(new TeardownError(`worker ${id} ${reason} before it had stopped`, { cause }));
+  }
+
+  replacementFailed(id: WorkerId, of: WorkerId | undefined, loss: Loss): void {
+    if (!this.hasWarned) warn(replacementWarning(id, of, loss));
+    this.hasWarned = true;
+  }
+
+  retiring(id: WorkerId): void {
+    const worker = this.relay.scheduler.workers.get(id);
+    if (worker) worker.isRetiring = true;
+  }
+
+  workerExited(id: WorkerId, replaced: boolean): void {
+    const worker = this.relay.scheduler.workers.get(id);
+    this.observers.workerLeft(id);
+    if (worker) this.relay.workerLost(worker, forcedLoss('was stopped'), []);
+    if (replaced) this.membership.workerReplaced(id);
+    this.update();
+  }
+
+  noWorkersLeft(loss: Loss): void {
+    this.events.failed(noWorkersError(loss));
+  }
+}

@@ -1,0 +1,263 @@
+import type { SchedulerLike } from 'rxjs';
+import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js';
+import type { LogLine } from '../../contract/log-line.js';
+import type { HostDetails } from '../../contract/pool-status.js';
+import type { WorkerId } from '../../contract/task.js';
+import { ConnectionError } from '../nats-errors.js';
+import { Channel } from '../protocol/channel.js';
+import {
+  type BatchMessage,
+  type DownMessage,
+  type HostNotice,
+  INHERITED,
+  itemAt,
+  type TaskName,
+  type Terms,
+  type UpMessage,
+} from '../protocol/messages.js';
+import { writeNotice } from '../protocol/packet.js';
+import { oneController, streamOfRun } from '../protocol/subjects.js';
+import { Timers } from '../protocol/timers.js';
+import { aboutOf } from './answers.js';
+import type { HostCrew } from './host-crew.js';
+import { batchesOf, newBatch, newSlot, openPositions, type Slot, stalledSince, type Tenant } from './host-model.js';
+
+/** Controllers that share a host learn of each other's load after this time. */
+const NEWS_MS = 10;
+/** Lines of workers are dropped while so many bytes wait to be sent. */
+const MAX_LOG_BACKLOG = 2 ** 20;
+
+/** The host, as its sessions see it. */
+export interface SessionHost {
+  readonly broker: Broker;
+  readonly clock: SchedulerLike;
+  readonly pool: string;
+  readonly name: string;
+  readonly slots: number;
+  readonly crew: HostCrew;
+  details(): HostDetails;
+  /** The session has closed. */
+  closed(session: HostSession): void;
+  /** The streams of the run are gone. */
+  runOver(): void;
+  failed(error: unknown): void;
+}
+
+/** The work of a host for one controller. */
+export class HostSession implements Tenant {
+  readonly id: string;
+  readonly terms: Terms;
+  readonly channel: Channel<UpMessage, DownMessage>;
+  readonly active: Set<Slot> = new Set();
+  readonly waiting: Set<Slot> = new Set();
+  chargedMs = 0;
+  /** How long the controller has been silent while the server could be reached. */
+  silentMs = 0;
+  /** `leaving`: the host finishes what has begun. `left`: it has said so. `dropped`: nobody wants the answers. */
+  private state: 'serving' | 'leaving' | 'left' | 'dropped' = 'serving';
+  private readonly host: SessionHost;
+  private readonly slots = new Map<WorkerId, Slot>();
+  private readonly timers: Timers;
+  private readonly stream: BrokerStream | undefined;
+  /** The session of the controller before, until all its answers are stored. */
+  private predecessor: HostSession | undefined;
+  private isStorageFull = false;
+  private toldRoom: number;
+  private families = 0;
+  private readonly beatSoon: () => void;
+
+  constructor(host: SessionHost, id: string, terms: Terms, predecessor: HostSession | undefined) {
+    const { broker, clock, pool } = host;
+    this.host = host;
+    this.id = id;
+    this.terms = terms;
+    this.toldRoom = host.slots;
+    this.timers = new Timers(clock);
+    this.beatSoon = this.timers.throttled(NEWS_MS, () => this.beat());
+    this.stream = terms.run && streamOfRun(broker, pool, terms.run.name, 'results');
+    this.channel = new Channel({
+      broker,
+      clock,
+      session: id,
+      subject: oneController(pool, terms.controller),
+      maxPacketBytes: terms.run?.maxPacketBytes,
+      receive: (message) => this.receive(message),
+      unreadable: () => this.drop('a message of the controller could not be read'),
+    });
+    const inherited = [...(predecessor?.active ?? [])];
+    const { offer, relay } = host.crew;
+    this.send({ type: 'joined', name: host.name, details: host.details(), offer, inherited: inherited.flatMap(namesOf) });
+    for (const slot of inherited) {
+      slot.id = INHERITED;
+      relay.scheduler.move(slot, this);
+    }
+    this.predecessor = predecessor;
+    predecessor?.timers.stop();
+    if (predecessor) predecessor.channel.whenConfirmed(() => this.open());
+    else this.open();
+    this.timers.every(terms.heartbeatMs, () => this.tick());
+  }
+
+  /** Whether a later controller of the run can take over what this session has. */
+  get isInheritable(): boolean {
+    return this.state !== 'dropped';
+  }
+
+  send(message: UpMessage): void {
+    this.channel.send(message);
+  }
+
+  newFamily(): string {
+    return `${this.id.slice(this.id.indexOf('.') + 1)}.${this.families++}`;
+  }
+
+  log(line: LogLine): void {
+    if (this.terms.wantsLogs && this.channel.backlog < MAX_LOG_BACKLOG) this.send({ type: 'log', line });
+  }
+
+  notify(notice: HostNotice): void {
+    this.host.broker.publish(oneController(this.host.pool, this.terms.controller), writeNotice(notice));
+  }
+
+  /** Takes no more tasks, and gives back those that were not begun. With `why`, it aborts the others. */
+  leave(why?: string): void {
+    const { relay } = this.host.crew;
+    if (this.state === 'serving') {
+      this.state = 'leaving';
+      this.send({ type: 'leaving' });
+    }
+    for (const slot of [...this.active]) {
+      if (why === undefined) relay.revoke(slot, Number.POSITIVE_INFINITY);
+      else relay.evict(slot, why, this.terms.stopTimeout);
+    }
+  }
+
+  /** Aborts all tasks, and closes when they have ended. */
+  drop(why: string): void {
+    this.state = 'dropped';
+    this.closeChannels();
+    this.leave(why);
+    this.host.crew.update();
+  }
+
+  /** Call this when tasks of any session have come or gone. */
+  update(): void {
+    if (this.room !== this.toldRoom) this.beatSoon();
+    if (this.active.size > 0) return;
+    if (this.state === 'dropped') this.close();
+    if (this.state !== 'leaving') return;
+    this.state = 'left';
+    this.send({ type: 'left' });
+    this.timers.after(Math.min(this.terms.ackWait, this.terms.stopTimeout), () => this.close());
+    this.channel.whenConfirmed(() => this.timers.after(0, () => this.close()));
+  }
+
+  close(): void {
+    if (this.state === 'dropped') this.notify({ type: 'parted', session: this.id });
+    this.timers.stop();
+    this.closeChannels();
+    this.host.closed(this);
+  }
+
+  private closeChannels(): void {
+    this.channel.close();
+    this.predecessor?.closeChannels();
+  }
+
+  private get room(): number {
+    const { slots, crew } = this.host;
+    return Math.max(0, slots - (crew.relay.scheduler.active.size - this.active.size));
+  }
+
+  private get isFull(): boolean {
+    return this.predecessor?.isFull ?? this.isStorageFull;
+  }
+
+  private open(): void {
+    this.predecessor?.closeChannels();
+    this.predecessor = undefined;
+    if (this.stream) this.channel.openInto(this.stream, (fault) => this.stored(fault));
+    else this.channel.open();
+  }
+
+  private stored(fault: StreamFault | undefined): void {
+    if (fault?.kind === 'refused')
+      this.host.failed(new ConnectionError(`results cannot be stored in ${this.stream?.name}: ${fault.message}`));
+    const wasFull = this.isStorageFull;
+    this.isStorageFull = fault?.kind === 'full';
+    if (wasFull || this.isStorageFull) this.beatSoon();
+  }
+
+  private receive(message: DownMessage): void {
+    const { relay, crew } = this.host.crew;
+    if (message.type === 'broadcast') return crew.broadcast(message.message);
+    if (message.type === 'yield') {
+      for (const slot of [...this.waiting].slice(-message.count)) relay.revoke(slot, Number.POSITIVE_INFINITY);
+      return;
+    }
+    if (message.type === 'forget') return void this.slots.delete(message.slot);
+    const slot = this.slots.get(message.slot) ?? newSlot(message.slot, this);
+    this.slots.set(slot.id, slot);
+    if (slot.state !== 'open') return;
+    if (message.type === 'batch') this.accept(slot, message);
+    else if (message.type === 'abort') relay.abort(slot, message.leases, message.reason, message.graceMs);
+    else if (message.type === 'credit') relay.credit(slot, message.lease, message.until);
+    else if (!relay.revoke(slot, message.count))
+      this.send({ type: 'frame', slot: slot.id, frame: { type: 'returned', leases: [] }, about: undefined });
+  }
+
+  private accept(slot: Slot, message: BatchMessage): void {
+    const { crew } = this.host;
+    const { relay } = crew;
+    const batch = newBatch(slot, message, crew.clock.now());
+    slot.queued.push(batch);
+    if (this.state !== 'serving') return void relay.revoke(slot, batch.open);
+    crew.counts.redelivered += message.frame.attempts?.filter((attempt) => attempt > 1).length ?? 0;
+    relay.scheduler.update(slot);
+    if (batch.mayStart) return relay.scheduler.assign();
+    this.send({ type: 'begun', slot: slot.id, about: aboutOf(batch, 0, batch.open) });
+    this.channel.whenConfirmed(() => {
+      batch.mayStart = true;
+      relay.scheduler.update(slot);
+      crew.update();
+    });
+  }
+
+  private beat(): void {
+    const { id: session, room, isFull: isStorageFull } = this;
+    this.toldRoom = room;
+    this.notify({ type: 'heartbeat', session, room, isStorageFull, details: this.host.details() });
+  }
+
+  private tick(): void {
+    const { terms, host, stream } = this;
+    this.beat();
+    this.evictStalled();
+    if (host.broker.isConnected) this.silentMs += terms.heartbeatMs;
+    if (this.silentMs <= terms.ackWait || this.state === 'dropped') return;
+    if (!stream) return this.drop('the controller is gone');
+    // The answers wait in the stream for the next controller, unless this host has missed the end of the run.
+    stream.info((...[fault]) => {
+      if (fault?.kind === 'missing') {
+        this.drop('the run is over');
+        host.runOver();
+      } else if (!fault && this.silentMs > terms.ackWait && this.active.size + this.channel.backlog === 0) this.close();
+    });
+  }
+
+  /** Frees workers whose tasks wait for credit that cannot come, or has not come for long while others need a worker. */
+  private evictStalled(): void {
+    const { crew } = this.host;
+    const { ackWait, grace } = this.terms;
+    const { scheduler } = crew.relay;
+    const isNeeded = scheduler.isContended || this.state === 'leaving' || this.silentMs > ackWait;
+    for (const slot of [...this.active]) {
+      const stalledMs = crew.clock.now() - stalledSince(slot);
+      if (slot.id === INHERITED ? stalledMs >= 0 : isNeeded && stalledMs >= ackWait)
+        crew.relay.evict(slot, 'nobody takes its results', grace);
+    }
+  }
+}
+
+const namesOf = (slot: Slot): TaskName[] =>
+  batchesOf(slot).flatMap((batch) => openPositions(batch).map((at) => itemAt(batch.message.names ?? [], at)));

@@ -1,0 +1,125 @@
+import type { WorkerId } from '../../contract/task.js';
+import type { Batch, HostWorker, Slot, Tenant } from './host-model.js';
+
+export interface SlotSchedulerConfig {
+  /** Number of slots that one worker serves at a time, and all of them together. */
+  readonly concurrency: number;
+  readonly slots: number;
+  now(): number;
+  /** Hands a batch to a worker. */
+  start(batch: Batch, worker: HostWorker): void;
+}
+
+/**
+ * Decides which slot gets which worker. If slots wait, the next worker goes to the controller that has the fewest, and
+ * among those to the one that has had the least of their time.
+ */
+export class SlotScheduler {
+  readonly workers: Map<WorkerId, HostWorker> = new Map();
+  /** Slots that have tasks. */
+  readonly active: Set<Slot> = new Set();
+  /** Tenants with slots that wait. */
+  private readonly contenders = new Set<Tenant>();
+  private readonly config: SlotSchedulerConfig;
+  private bound = 0;
+  /** The slot whose task has the host for itself. */
+  private exclusive: Slot | undefined;
+  /** Charge of the tenant that was served last. An idle tenant saves up nothing below it. */
+  private levelMs = 0;
+
+  constructor(config: SlotSchedulerConfig) {
+    this.config = config;
+  }
+
+  get isContended(): boolean {
+    return this.contenders.size > 0;
+  }
+
+  /** Call this when the batches of a slot have changed, and `assign` afterwards. */
+  update(slot: Slot): void {
+    const { tenant, queued, started } = slot;
+    if (slot.worker && started.size === 0) this.unbind(slot, slot.worker);
+    const isActive = queued.length + started.size > 0;
+    if (isActive && tenant.active.size === 0) tenant.chargedMs = Math.max(tenant.chargedMs, this.levelMs);
+    include(this.active, slot, isActive);
+    include(tenant.active, slot, isActive);
+    include(tenant.waiting, slot, !slot.worker && queued[0]?.mayStart === true);
+    include(this.contenders, tenant, tenant.waiting.size > 0);
+    // A slot keeps its worker for further batches only while nobody else wants one.
+    const [next] = queued;
+    if (next?.mayStart && slot.worker && takesTasks(slot.worker) && !this.isContended) this.start(slot, slot.worker);
+  }
+
+  /** Gives a slot to another tenant. */
+  move(slot: Slot, to: Tenant): void {
+    const { tenant } = slot;
+    tenant.active.delete(slot);
+    tenant.waiting.delete(slot);
+    include(this.contenders, tenant, tenant.waiting.size > 0);
+    slot.tenant = to;
+    this.update(slot);
+  }
+
+  assign(): void {
+    while (this.isContended && !this.exclusive && this.bound < this.config.slots) {
+      const tenant = this.nextTenant();
+      const slot = tenant.waiting.values().next().value as Slot;
+      const { alone } = (slot.queued[0] as Batch).message;
+      const worker = alone === 'host' && this.bound > 0 ? undefined : this.workerFor(slot, alone !== undefined);
+      if (!worker) return;
+      if (alone === 'host') this.exclusive = slot;
+      this.levelMs = Math.max(this.levelMs, tenant.chargedMs);
+      this.bound++;
+      worker.slots.add(slot);
+      slot.worker = worker;
+      slot.lastWorker = worker.id;
+      slot.boundAt = this.config.now();
+      this.start(slot, worker);
+    }
+  }
+
+  private start(slot: Slot, worker: HostWorker): void {
+    const batch = slot.queued.shift() as Batch;
+    slot.started.add(batch);
+    this.config.start(batch, worker);
+    this.update(slot);
+  }
+
+  private unbind(slot: Slot, worker: HostWorker): void {
+    this.bound--;
+    worker.slots.delete(slot);
+    slot.worker = undefined;
+    // Even in virtual time a turn costs something.
+    slot.tenant.chargedMs += Math.max(0.001, this.config.now() - slot.boundAt);
+    if (this.exclusive === slot) this.exclusive = undefined;
+  }
+
+  private nextTenant(): Tenant {
+    const running = ({ active, waiting }: Tenant): number => active.size - waiting.size;
+    let best: Tenant | undefined;
+    for (const each of this.contenders)
+      if (!best || (running(each) - running(best) || each.chargedMs - best.chargedMs) < 0) best = each;
+    return best as Tenant;
+  }
+
+  /** Returns the least loaded worker with room. The one that the slot had before wins a tie, for the sake of `affinity`. */
+  private workerFor({ lastWorker }: Slot, mustBeIdle: boolean): HostWorker | undefined {
+    let best: HostWorker | undefined;
+    let load = mustBeIdle ? 1 : this.config.concurrency;
+    for (const worker of this.workers.values()) {
+      const { size } = worker.slots;
+      if (!takesTasks(worker) || !(size < load || (best && size === load && worker.id === lastWorker))) continue;
+      best = worker;
+      load = size;
+    }
+    return best;
+  }
+}
+
+const takesTasks = ({ isRetiring, remainingTasks, batches }: HostWorker): boolean =>
+  !isRetiring && remainingTasks > 0 && !batches[0]?.message.alone;
+
+function include<V>(set: Set<V>, value: V, isIn: boolean): void {
+  if (isIn) set.add(value);
+  else set.delete(value);
+}

@@ -1,0 +1,220 @@
+import type { SchedulerLike } from 'rxjs';
+import type { LeaseId, Task } from '../../contract/task.js';
+import type { Crew } from '../../crew/crew.js';
+import { forcedLoss } from '../../crew/restart-policy.js';
+import type { DeadlineTimer } from '../../dispatch/deadline-timer.js';
+import { timeoutError } from '../../dispatch/task-errors.js';
+import type { Loss } from '../../link/link.js';
+import { cloneError } from '../../wire/clone-error.js';
+import { encodeError } from '../../wire/decode-registered-error.js';
+import type { ToTable } from '../../wire/record-table.js';
+import { type RunningLease, tagOf } from '../../wire/shared-lease-state.js';
+import type { EncodedError, OutcomesFrame, PartsRun, UpFrame } from '../../wire/worker-frames.js';
+import { INHERITED, itemAt } from '../protocol/messages.js';
+import { aboutOf, resultsOf, type Span, sendFailure, sendFrame, sendOutcomes, spansOf } from './answers.js';
+import { type Batch, batchesOf, batchOfLease, emitterAt, type HostWorker, openPositions, type Slot } from './host-model.js';
+import { SlotScheduler } from './slot-scheduler.js';
+import { timeLimits } from './time-limits.js';
+
+export interface TaskRelayConfig {
+  readonly clock: SchedulerLike;
+  readonly crew: Crew;
+  readonly concurrency: number;
+  readonly slots: number;
+  readonly grace: number;
+  readonly toTable: ToTable | undefined;
+  hasWindows(): boolean;
+}
+
+/** Passes the batches of slots to workers and their answers back, and translates the leases of one into those of the other. */
+export class TaskRelay {
+  readonly scheduler: SlotScheduler;
+  readonly limits: DeadlineTimer;
+  private readonly config: TaskRelayConfig;
+
+  constructor(config: TaskRelayConfig) {
+    this.config = config;
+    const now = (): number => config.clock.now();
+    this.scheduler = new SlotScheduler({ ...config, now, start: (batch, worker) => this.start(batch, worker) });
+    this.limits = timeLimits({ ...config, workers: this.scheduler.workers, expired: (...what) => this.expired(...what) });
+  }
+
+  /** Takes a frame of a worker. */
+  receive(worker: HostWorker, frame: UpFrame): void {
+    worker.lastAnswerAt = this.config.clock.now();
+    if (frame.type === 'outcomes') this.answered(worker, frame);
+    else if (frame.type === 'returned') this.returned(worker, frame.leases);
+    else if (frame.type === 'parts') for (const run of frame.runs) this.emitted(worker, run);
+  }
+
+  /** Aborts tasks by the leases of the controller. A batch that no worker has goes back as a whole. */
+  abort(slot: Slot, leases: readonly LeaseId[], reason: EncodedError, graceMs: number): void {
+    for (const batch of batchesOf(slot)) {
+      const positions = leases.map((lease) => lease - batch.message.frame.first).filter((at) => batch.settled[at] === 0);
+      if (positions.length === 0) continue;
+      if (slot.started.has(batch)) this.abortStarted(batch, positions, reason, graceMs);
+      else this.giveBack(wholeOf(batch));
+    }
+  }
+
+  credit(slot: Slot, lease: LeaseId, until: number): void {
+    for (const batch of batchesOf(slot)) {
+      const position = lease - batch.message.frame.first;
+      if (batch.settled[position] !== 0) continue;
+      emitterAt(batch, position).allowed = until;
+      if (slot.worker && slot.started.has(batch))
+        this.config.crew.send(slot.worker.id, { type: 'credit', lease: batch.first + position, until });
+    }
+  }
+
+  /** Gives back about `count` tasks that were not begun, the last ones first. Returns whether it has given any yet. */
+  revoke(slot: Slot, count: number): boolean {
+    let left = count;
+    for (let last = slot.queued.at(-1); last && left > 0; last = slot.queued.at(-1)) {
+      left -= last.open;
+      this.giveBack(wholeOf(last));
+    }
+    const { worker } = slot;
+    if (left <= 0 || worker?.batches.at(-1)?.slot !== slot) return left < count;
+    const leases = this.config.crew.revokeUnstarted(worker.id, left) ?? [];
+    return this.returned(worker, leases).some(({ batch }) => batch.slot === slot) || left < count;
+  }
+
+  /** Aborts all tasks of a slot. Once they have ended, the controller learns that none of them is to blame. */
+  evict(slot: Slot, why: string, graceMs: number): void {
+    if (slot.state !== 'open') return;
+    this.revoke(slot, Number.POSITIVE_INFINITY);
+    if (slot.started.size === 0) return;
+    slot.state = 'evicted';
+    const reason = encodeError(new DOMException(why, 'AbortError'));
+    for (const batch of slot.started) this.abortStarted(batch, openPositions(batch), reason, graceMs);
+  }
+
+  workerLost(worker: HostWorker, loss: Loss, running: readonly RunningLease[] | undefined): void {
+    worker.isRetiring = true;
+    this.scheduler.workers.delete(worker.id);
+    const tags = running?.map(({ tag }) => tag);
+    const leasesOf = (batch: Batch): LeaseId[] =>
+      openPositions(batch)
+        .filter((at) => tags?.includes(tagOf(batch.first + at)))
+        .map((at) => batch.message.frame.first + at);
+    for (const slot of [...worker.slots]) this.lose(slot, loss, tags && [...slot.started].flatMap(leasesOf));
+  }
+
+  private start(batch: Batch, worker: HostWorker): void {
+    const { crew, clock, toTable, hasWindows } = this.config;
+    const { frame, timeout } = batch.message;
+    const size = batch.open;
+    const count = hasWindows() ? size : Math.min(size, worker.remainingTasks);
+    const values = count < size ? frame.values.slice(0, count) : frame.values;
+    const first = worker.nextLease;
+    batch.first = first;
+    batch.startedAt = clock.now();
+    worker.nextLease += size;
+    worker.remainingTasks -= count;
+    worker.batches.push(batch);
+    crew.send(worker.id, { ...frame, first, values, table: hasWindows() ? undefined : toTable?.(values) });
+    for (const [at, { allowed }] of batch.emitting ?? [])
+      crew.send(worker.id, { type: 'credit', lease: first + at, until: allowed });
+    if (timeout !== undefined) this.limits.arm(batch.startedAt + timeout);
+    if (count < size) this.giveBack({ batch, position: count, at: 0, count: size - count });
+  }
+
+  private answered(worker: HostWorker, frame: OutcomesFrame): void {
+    for (const span of spansOf(worker, frame.leases, frame.values.length, this.config.hasWindows())) {
+      if (span.batch.slot.state === 'open') sendOutcomes(span, frame);
+      this.settle(span);
+    }
+  }
+
+  private emitted(worker: HostWorker, [lease, from, values]: PartsRun): void {
+    const batch = batchOfLease(worker, lease);
+    if (!batch || batch.aborted?.has(lease - batch.first)) return;
+    const position = lease - batch.first;
+    const named = aboutOf(batch, position, 1);
+    const about = named && { ...named, results: [resultsOf(batch, position)] };
+    Object.assign(emitterAt(batch, position), { sent: from + values.length, sentAt: worker.lastAnswerAt });
+    try {
+      sendFrame(batch, { type: 'parts', runs: [[batch.message.frame.first + position, from, values]] }, about);
+    } catch (thrown) {
+      const error = cloneError('result', values[0], thrown);
+      if (values.length > 1) {
+        emitterAt(batch, position).sent = from;
+        for (const [i, value] of values.entries()) this.emitted(worker, [lease, from + i, [value]]);
+        return;
+      }
+      sendFailure(batch, position, error, 0);
+      this.abortStarted(batch, [position], encodeError(error), batch.slot.tenant.terms.grace);
+    }
+  }
+
+  private returned(worker: HostWorker, leases: LeaseId[]): Span[] {
+    const spans = spansOf(worker, leases.toSorted((a, b) => a - b), leases.length, true);
+    worker.remainingTasks += leases.length;
+    for (const span of spans) this.giveBack(span);
+    return spans;
+  }
+
+  private giveBack(span: Span): void {
+    const { batch, position, count } = span;
+    const leases = Array.from({ length: count }, (_, at) => batch.message.frame.first + position + at);
+    sendFrame(batch, { type: 'returned', leases }, batch.message.isOnce ? aboutOf(batch, position, count) : undefined);
+    this.settle(span);
+  }
+
+  private expired(worker: HostWorker, lease: LeaseId, ranMs: number): void {
+    const batch = batchOfLease(worker, lease) as Batch;
+    const { slot, message } = batch;
+    const { frame, timeout = 0 } = message;
+    const at = lease - batch.first;
+    const about = this.config.hasWindows() && batch.open > 1 ? undefined : aboutOf(batch, at, 1);
+    slot.tenant.send({ type: 'timed-out', slot: slot.id, lease: frame.first + at, ranMs, timeout, about });
+    const task = { index: itemAt(frame.ids, at), attempts: (frame.attempts?.[at] ?? 1) - 1, timeout } as Task;
+    this.abortStarted(batch, [at], encodeError(timeoutError(task)), slot.tenant.terms.grace);
+  }
+
+  private abortStarted(batch: Batch, positions: readonly number[], reason: EncodedError, graceMs: number): void {
+    const at = this.config.clock.now();
+    const fresh = positions.filter((position) => !batch.aborted?.has(position));
+    if (fresh.length === 0) return;
+    batch.aborted ??= new Map();
+    for (const position of fresh) batch.aborted.set(position, { at, graceMs });
+    const leases = fresh.map((position) => batch.first + position);
+    this.config.crew.send((batch.slot.worker as HostWorker).id, { type: 'abort', leases, reason });
+    this.limits.arm(at + graceMs);
+  }
+
+  private settle({ batch, position, count }: Span): void {
+    const { slot } = batch;
+    batch.settled.fill(1, position, position + count);
+    batch.open -= count;
+    if (batch.open > 0) return;
+    this.remove(batch);
+    if (slot.state === 'evicted' && slot.started.size === 0) this.lose(slot, forcedLoss('was needed for other tasks'), []);
+    else this.scheduler.update(slot);
+  }
+
+  private remove(batch: Batch): void {
+    const { slot, settled } = batch;
+    const list = slot.started.delete(batch) ? (slot.worker as HostWorker).batches : slot.queued;
+    list.splice(list.indexOf(batch), 1);
+    if (slot.id === INHERITED)
+      slot.tenant.send({ type: 'released', slot: INHERITED, about: aboutOf(batch, 0, settled.length) });
+  }
+
+  private lose(slot: Slot, loss: Loss, running: LeaseId[] | undefined): void {
+    const { id, tenant, lastWorker: worker = 0 } = slot;
+    slot.state = 'lost';
+    const cause = loss.cause === undefined ? undefined : encodeError(loss.cause);
+    try {
+      tenant.send({ type: 'lost', slot: id, worker, loss: { ...loss, cause }, running });
+    } catch {
+      // What the worker threw cannot travel.
+      tenant.send({ type: 'lost', slot: id, worker, loss: { ...loss, cause: undefined }, running });
+    }
+    for (const batch of batchesOf(slot)) this.remove(batch);
+    this.scheduler.update(slot);
+  }
+}
+
+const wholeOf = (batch: Batch): Span => ({ batch, position: 0, at: 0, count: batch.open });

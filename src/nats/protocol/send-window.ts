@@ -1,0 +1,88 @@
+import { ArrayQueue } from '../../collections/array-queue.js';
+import type { BrokerStream, StreamFault } from '../../contract/broker.js';
+import type { Timers } from './timers.js';
+
+/** Bytes that a channel has under way. A server cuts off a client for which 64 MB wait. */
+export const WINDOW_BYTES: number = 4 * 2 ** 20;
+const FIRST_RETRY_MS = 20;
+const MAX_RETRY_MS = 500;
+
+/** Keeps packets until they are confirmed, and sends them as far as the window allows. */
+export class SendWindow {
+  /** Numbers of packets since the start. */
+  pushed = 0;
+  sent = 0;
+  confirmed = 0;
+  /** Bytes that are not confirmed, sent or not. */
+  backlog = 0;
+  private readonly waiting = new ArrayQueue<Uint8Array>();
+  private readonly underWay = new Map<number, Uint8Array>();
+  private bytesUnderWay = 0;
+  private readonly waiters = new ArrayQueue<{ readonly until: number; done(): void }>();
+  private transmit: Transmit | undefined;
+
+  /** Begins to send. */
+  open(transmit: Transmit): void {
+    this.transmit = transmit;
+    this.fill();
+  }
+
+  push(packet: Uint8Array): void {
+    this.pushed++;
+    this.backlog += packet.length;
+    this.waiting.push(packet);
+    this.fill();
+  }
+
+  confirm(sequence: number): void {
+    const bytes = this.underWay.get(sequence)?.length ?? 0;
+    this.underWay.delete(sequence);
+    this.bytesUnderWay -= bytes;
+    this.backlog -= bytes;
+    while (this.confirmed < this.sent && !this.underWay.has(this.confirmed)) this.confirmed++;
+    this.fill();
+    while ((this.waiters.peek()?.until ?? Number.POSITIVE_INFINITY) <= this.confirmed) this.waiters.take().done();
+  }
+
+  resend(): void {
+    for (const [sequence, packet] of this.underWay) this.transmit?.(packet, sequence);
+  }
+
+  /** Calls `done` when all packets so far are confirmed. */
+  whenConfirmed(done: () => void): void {
+    if (this.confirmed === this.pushed) done();
+    else this.waiters.push({ until: this.pushed, done });
+  }
+
+  close(): void {
+    this.transmit = undefined;
+    this.waiters.clear();
+  }
+
+  private fill(): void {
+    while (this.transmit && this.waiting.size > 0 && this.bytesUnderWay < WINDOW_BYTES) {
+      const packet = this.waiting.take();
+      this.underWay.set(this.sent, packet);
+      this.bytesUnderWay += packet.length;
+      this.transmit(packet, this.sent++);
+    }
+  }
+}
+
+type Transmit = (packet: Uint8Array, sequence: number) => void;
+
+/** Sends packets into a stream, each until it is stored. So it may be stored twice, or after a later one. */
+export function appendTo(
+  stream: BrokerStream,
+  window: SendWindow,
+  timers: Timers,
+  replied: (fault: StreamFault | undefined) => void,
+): Transmit {
+  const append = (packet: Uint8Array, sequence: number, retryMs = FIRST_RETRY_MS): void =>
+    stream.append(packet, undefined, (...[fault]) => {
+      replied(fault);
+      if (fault) timers.after(retryMs, () => append(packet, sequence, Math.min(MAX_RETRY_MS, 2 * retryMs)));
+      else window.confirm(sequence);
+    });
+  return append;
+}
