@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
@@ -11,9 +12,10 @@ import {
   WITHOUT_MAIN_APPS,
   WITHOUT_SERVER_APPS,
 } from './scripts/framework-apps.mjs';
-import { findNatsServer, LEFT_OUT } from './scripts/nats-server.mjs';
+import { CACHED_NEWEST, findNatsServer, LEFT_OUT } from './scripts/nats-server.mjs';
 import { areRequired, whyLeftOut } from './scripts/runtimes.mjs';
 import { withoutPrograms } from './scripts/system-programs.mjs';
+import { ProjectSequencer } from './scripts/test-sequencer.mjs';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -43,19 +45,37 @@ const alias = [
 /** Factor for the number of runs of each property test: see `test/support/property-runs.ts`. */
 const PROPERTY_RUNS = Number(process.env.PROPERTY_RUNS ?? 1);
 
+/**
+ * CI runs two lanes at the same time, and sets `TEST_LANE` for each. The explorer and the consumers only compute, so they
+ * run at a low priority and use the processors while the foreground waits. Without `TEST_LANE`, all tests run.
+ */
+const LANE = process.env.TEST_LANE;
+const isInLane = (name: string): boolean =>
+  !LANE || name === 'model' || (name === 'consumers') === (LANE === 'background');
+/** A test of the background gets little of a processor while the foreground is busy. */
+const SLOWDOWN = LANE === 'background' ? 5 : 1;
+
 /** A project for one folder of `test`. Groups run one after the other, so that tests with real threads do not compete for the processor. */
 const project = (name: string, timeoutMs: number, groupOrder: number) => ({
   extends: true as const,
   test: {
     name,
     include: [`test/${name}/**/*.test.ts`],
-    testTimeout: timeoutMs,
-    hookTimeout: timeoutMs,
+    testTimeout: timeoutMs * SLOWDOWN,
+    hookTimeout: timeoutMs * SLOWDOWN,
     sequence: { groupOrder },
     // By default Vitest leaves one processor free, which is half of a small machine. The later groups fill it by themselves.
-    ...(groupOrder <= 4 && { maxWorkers: Math.max(2, availableParallelism() - 1) }),
+    ...(groupOrder <= 3 && { maxWorkers: Math.max(2, availableParallelism() - 1) }),
   },
 });
+
+/** The property tests stay in the foreground: they stop after a time, so at a low priority they would try fewer cases. */
+function model() {
+  const { test, ...rest } = project('model', 120_000 * PROPERTY_RUNS, 0);
+  const explorer = ['test/model/explorer*.test.ts'];
+  if (!LANE) return { ...rest, test };
+  return { ...rest, test: { ...test, ...(LANE === 'background' ? { include: explorer } : { exclude: explorer }) } };
+}
 
 /** Tests of these folders replace modules, or watch for errors that nobody handles. */
 const NEED_OWN_PROCESS = ['link', 'runtime', 'source'].map((folder) => `test/unit/${folder}/**`);
@@ -76,14 +96,14 @@ const ONLY_CHROMIUM = ['test/browser/site.test.ts', 'test/browser/comlink.test.t
 function browserProjects() {
   if (!process.env.CI && BROWSER_NAMES.every((name) => findBrowser(name) === undefined)) return [];
   const exclude = process.env.CI || findBrowser('chromium') ? [] : ONLY_CHROMIUM;
-  const { test, ...rest } = project('browser', 180_000, 5);
+  const { test, ...rest } = project('browser', 180_000, 4);
   // Run one file at a time, because each starts its own browser and builds a page.
   return [{ ...rest, test: { ...test, exclude, maxWorkers: 1, expect: { poll: { timeout: 60_000 } } } }];
 }
 
 /**
  * The tests with many machines, which need a nats-server. Without one they are skipped with a message, but in CI they fail.
- * If `NATS_URL` is set, the tests that kill the server are skipped.
+ * If `NATS_URL` is set, the tests that kill the server are skipped. Otherwise they also run on the newest server, as `nats-newest`.
  */
 function manyMachines() {
   const { url, bin } = findNatsServer();
@@ -93,9 +113,17 @@ function manyMachines() {
     process.env.NATS_LEFT_OUT = 'said';
     return [];
   }
-  const nats = project('nats', 60_000, 2);
-  const exclude = url ? ['test/nats/faults/**', 'test/nats/support.test.ts'] : [];
-  return [{ ...nats, test: { ...nats.test, exclude } }];
+  const { test: defaults, ...rest } = project('nats', 60_000, 2);
+  // These tests mostly wait for time limits.
+  const test = { ...defaults, maxWorkers: Math.max(3, availableParallelism() - 1) };
+  if (url) return [{ ...rest, test: { ...test, exclude: ['test/nats/faults/**', 'test/nats/support.test.ts'] } }];
+  if (!existsSync(CACHED_NEWEST)) return [{ ...rest, test }];
+  const include = process.env.NATS_NEWEST === 'all' ? test.include : ['test/nats/faults/**/*.test.ts'];
+  const newest = { ...test, name: 'nats-newest', include, env: { NATS_SERVER_BIN: CACHED_NEWEST } };
+  return [
+    { ...rest, test },
+    { ...rest, test: newest },
+  ];
 }
 
 /**
@@ -111,7 +139,7 @@ function frameworks() {
   }
   process.env.FRAMEWORKS_LEFT_OUT = 'said';
   if (!withMain && !withServers) return [];
-  const { test, ...rest } = project('frameworks', 180_000, 6);
+  const { test, ...rest } = project('frameworks', 180_000, 3);
   const servers = SERVER_APPS.map((app) => `test/frameworks/${app}.test.ts`);
   const exclude = findBrowser('chromium') === undefined ? ['test/frameworks/angular.test.ts'] : [];
   if (!withServers) exclude.push(...servers);
@@ -144,7 +172,7 @@ const ALSO_FOR_PROCESSES = [
  */
 function runtimes() {
   const leftOut = whyLeftOut();
-  if (!leftOut || areRequired) return [project('runtimes', 300_000, 7)];
+  if (!leftOut || areRequired) return [project('runtimes', 300_000, 5)];
   if (!process.env.RUNTIMES_LEFT_OUT) console.log(leftOut);
   process.env.RUNTIMES_LEFT_OUT = 'said';
   return [];
@@ -170,7 +198,7 @@ function consumers() {
 /** The tests with native add-ons. If these are not installed, the tests are skipped with a message, but in CI they fail. */
 function addons() {
   const leftOut = whyAddonsLeftOut();
-  if (!leftOut || process.env.CI) return [project('addons', 120_000, 9)];
+  if (!leftOut || process.env.CI) return [project('addons', 120_000, 3)];
   if (!process.env.ADDONS_LEFT_OUT) console.log(leftOut);
   process.env.ADDONS_LEFT_OUT = 'said';
   return [];
@@ -178,7 +206,7 @@ function addons() {
 
 /** The tests of the examples. Those that need a program that is not installed are skipped with a message, but in CI they fail. */
 function examples() {
-  const { test, ...rest } = project('examples', 120_000, 3);
+  const { test, ...rest } = project('examples', 120_000, 1);
   const leftOut = process.env.CI ? undefined : withoutPrograms();
   if (!leftOut) return { ...rest, test };
   if (!process.env.PROGRAMS_LEFT_OUT) console.log(leftOut.message);
@@ -189,27 +217,28 @@ function examples() {
 export default defineConfig({
   resolve: { alias },
   test: {
-    sequence: { shuffle: true },
+    sequence: { shuffle: true, sequencer: ProjectSequencer },
     silent: 'passed-only',
     teardownTimeout: 10_000,
+    // In each group, the projects with the longest files come first.
     projects: [
+      model(),
+      ...consumers(),
+      project('docs', 120_000, 0),
       ...unit(),
-      project('model', 120_000 * PROPERTY_RUNS, 0),
+      project('types', 60_000, 0),
+      project('chaos', 60_000, 1),
+      examples(),
       project('integration', 20_000, 1),
       project('faults', 30_000, 1),
       processes(),
-      project('chaos', 60_000, 2),
       ...manyMachines(),
-      project('types', 60_000, 0),
-      project('docs', 120_000, 0),
-      examples(),
-      ...browserProjects(),
-      ...frameworks(),
-      project('package', 480_000, 4),
-      ...runtimes(),
-      ...consumers(),
       ...addons(),
-    ],
+      project('package', 480_000, 3),
+      ...frameworks(),
+      ...browserProjects(),
+      ...runtimes(),
+    ].filter(({ test }) => isInLane(test.name)),
     coverage: {
       provider: 'v8',
       include: ['src/**/*.ts'],

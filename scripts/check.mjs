@@ -9,7 +9,7 @@ const STEPS = {
   lint: 'lint',
   spelling: 'spelling',
   build: 'build',
-  typecheck: 'typecheck',
+  typecheck: 'typecheck:tests',
   arch: 'arch',
   unused: 'unused',
   size: 'size',

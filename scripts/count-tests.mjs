@@ -1,4 +1,4 @@
-// Reads vitest's JSON report and prints `N passed, N failed` as the last line: `node scripts/count-tests.mjs <report> [exit code of vitest]`.
+// Reads vitest's JSON reports and prints `N passed, N failed` as the last line: `node scripts/count-tests.mjs <exit code of vitest> <report>...`.
 // A file that could not be loaded counts as failed. So does a run that failed for a reason outside its tests.
 import { readFileSync } from 'node:fs';
 
@@ -11,16 +11,20 @@ function read(file) {
   }
 }
 
-const report = read(process.argv[2]);
-const passed = report.numPassedTests;
-const broken = report.testResults.filter(
-  ({ status, assertionResults }) =>
-    status === 'failed' && !assertionResults.some((result) => result.status === 'failed'),
-);
-const counted = report.numFailedTests + broken.length;
-const good = report.success && (process.argv[3] ?? '0') === '0';
+const [exitCode, ...files] = process.argv.slice(2);
+const reports = files.map(read);
+const total = (count) => reports.reduce((sum, report) => sum + (report[count] ?? 0), 0);
+const passed = total('numPassedTests');
+const broken = reports
+  .flatMap(({ testResults }) => testResults)
+  .filter(
+    ({ status, assertionResults }) =>
+      status === 'failed' && !assertionResults.some((result) => result.status === 'failed'),
+  );
+const counted = total('numFailedTests') + broken.length;
+const good = reports.every(({ success }) => success) && exitCode === '0';
 const failed = counted === 0 && !good ? 1 : counted;
-const skipped = (report.numPendingTests ?? 0) + (report.numTodoTests ?? 0);
+const skipped = total('numPendingTests') + total('numTodoTests');
 
 for (const { name, message } of broken) console.log(`could not run ${name}: ${message}`);
 if (skipped > 0) console.log(`${skipped} skipped`);

@@ -1,115 +1,57 @@
-// Downloads a nats-server for the tests with many machines, without installing anything: `npm run nats:server`.
-// apt runs with a separate configuration and downloads the package from the machine's own Debian mirror. dpkg unpacks it, and the binary goes into .cache/nats-server.
-import { execFileSync } from 'node:child_process';
-import {
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+// Downloads the oldest and the newest nats-server that are tested into .cache/nats-server: `npm run nats:server`.
+// It installs nothing. To get a later version, delete that folder.
+import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { CACHE, CACHED, findNatsServer, LEAST_VERSION, versionOf } from './nats-server.mjs';
+import { dirname, join } from 'node:path';
+import { debianMirrors, unpackFromDebian } from './debian-nats-server.mjs';
+import { CACHED, CACHED_NEWEST, isOlder, LEAST_VERSION, versionOf } from './nats-server.mjs';
 
-const SUITE = 'trixie';
-const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const OTHERWISE = `Other ways to a nats-server ${LEAST_VERSION} or newer:
   binary   download it from https://github.com/nats-io/nats-server/releases, then NATS_SERVER_BIN=/path/to/nats-server
   brew     brew install nats-server
   docker   docker run -p 4222:4222 nats:2 -js, then NATS_URL=nats://127.0.0.1:4222 (tests that kill the server are left out)`;
 
-const found = findNatsServer();
-if (found.passedOver.length > 0) console.log(`too old, or no nats-server: ${found.passedOver.join(', ')}`);
-if (found.url) console.log(`there already: the server at NATS_URL=${found.url}`);
-else if (found.bin) console.log(`there already: nats-server ${found.version} (${found.bin})`);
-else get();
+get('oldest', CACHED, ['trixie']);
+// The package of sid changes at any time. While it is missing or does not run here, that of testing stands in.
+get('newest', CACHED_NEWEST, ['sid', 'testing']);
+if (process.exitCode) console.error(OTHERWISE);
 
-function get() {
-  const mirrors = debianMirrors();
-  if (mirrors === undefined) return refuse('there is no apt on this machine');
-  if (mirrors.length === 0) return refuse("apt's sources name no Debian mirror");
-  const failures = [];
-  for (const mirror of mirrors) {
-    const work = mkdtempSync(join(tmpdir(), 'rearguard-apt-'));
+/** Tries Debian's suites in turn, until one has a server that runs on this machine. */
+function get(which, target, suites) {
+  const present = versionOf(target);
+  if (present) return console.log(`${which}: nats-server ${present} is in ${target} already`);
+  const sources = suites.flatMap((suite) => debianMirrors().map((mirror) => ({ mirror, suite })));
+  if (sources.length === 0) console.error(`${which}: this machine has no apt with a Debian mirror`);
+  for (const { mirror, suite } of sources) {
+    const work = mkdtempSync(join(tmpdir(), 'rearguard-download-'));
     try {
-      unpack(mirror, work);
-      const version = versionOf(CACHED);
-      if (version === undefined) return refuse(`${CACHED} is there now, but does not start`);
-      return console.log(`nats-server ${version} is in ${CACHED}`);
+      const version = keep(unpackFromDebian(mirror, suite, work), target);
+      return console.log(`${which}: nats-server ${version} from ${suite} is in ${target}`);
     } catch (error) {
-      failures.push(`${mirror} ${SUITE}: ${reasonOf(error)}`);
+      console.error(`${which}: no nats-server from ${mirror} ${suite}: ${reasonOf(error)}`);
     } finally {
       rmSync(work, { recursive: true, force: true });
     }
   }
-  refuse(failures.join('\n'));
+  process.exitCode = 1;
 }
 
-/** Returns the mirrors that apt uses on this machine. Those that look like Debian's main archive come first. */
-function debianMirrors() {
-  let uris;
-  try {
-    uris = execFileSync('apt-get', ['update', '--print-uris'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
-  } catch (error) {
-    return error.code === 'ENOENT' ? undefined : [];
-  }
-  const bases = [...uris.matchAll(/^'(\S+?)\/dists\/([^/']+)\/InRelease'/gm)]
-    .filter(([, base, suite]) => !`${base} ${suite}`.includes('security'))
-    .map(([, base]) => base);
-  const isMain = (base) => /\/debian$/.test(base);
-  return [...new Set([...bases.filter(isMain), ...bases])];
-}
-
-function unpack(mirror, work) {
-  for (const folder of ['lists/partial', 'archives/partial', 'download', 'unpacked'])
-    mkdirSync(join(work, folder), { recursive: true });
-  const signed = existsSync(KEYRING) ? `[signed-by=${KEYRING}] ` : '';
-  writeFileSync(join(work, 'sources.list'), `deb ${signed}${mirror} ${SUITE} main\n`);
-  writeFileSync(join(work, 'status'), '');
-  // apt reads this after the machine's own configuration, so it keeps the proxies but replaces hooks and folders.
-  writeFileSync(
-    join(work, 'apt.conf'),
-    `#clear APT::Update::Pre-Invoke;
-#clear APT::Update::Post-Invoke;
-#clear APT::Update::Post-Invoke-Success;
-Dir::Etc::sourcelist "${work}/sources.list";
-Dir::Etc::sourceparts "-";
-Dir::Etc::preferences "-";
-Dir::Etc::preferencesparts "-";
-Dir::State::status "${work}/status";
-Dir::State::lists "${work}/lists";
-Dir::Cache "${work}";
-Dir::Cache::archives "${work}/archives";
-APT::Sandbox::User "";
-APT::Install-Recommends "false";
-Acquire::Languages "none";
-`,
-  );
-  const apt = (...args) =>
-    run('apt-get', ['--quiet', '--config-file', join(work, 'apt.conf'), ...args], join(work, 'download'));
-  console.log(`apt: nats-server from ${SUITE}`);
-  apt('update');
-  apt('download', 'nats-server');
-  const [deb] = readdirSync(join(work, 'download'));
-  if (deb === undefined) throw new Error('apt downloaded nothing');
-  run('dpkg', ['-x', join(work, 'download', deb), join(work, 'unpacked')], work);
-  const bin = ['usr/bin', 'usr/sbin'].map((at) => join(work, 'unpacked', at, 'nats-server')).find(existsSync);
-  if (bin === undefined) throw new Error(`${deb} holds no nats-server`);
-  mkdirSync(CACHE, { recursive: true });
+/** Checks a binary and copies it to `target`. Returns its version. */
+function keep(bin, target) {
+  mkdirSync(dirname(target), { recursive: true });
   // Rename a finished copy, because another process may be downloading the server at the same time.
-  const copy = `${CACHED}.${process.pid}`;
-  copyFileSync(bin, copy);
-  chmodSync(copy, 0o755);
-  renameSync(copy, CACHED);
-}
-
-function run(command, args, cwd) {
-  execFileSync(command, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+  const copy = `${target}.${process.pid}`;
+  try {
+    copyFileSync(bin, copy);
+    chmodSync(copy, 0o755);
+    const version = versionOf(copy);
+    if (version === undefined) throw new Error('it does not start on this machine');
+    if (isOlder(version, LEAST_VERSION)) throw new Error(`${version} is older than ${LEAST_VERSION}`);
+    renameSync(copy, target);
+    return version;
+  } finally {
+    rmSync(copy, { force: true });
+  }
 }
 
 function reasonOf(error) {
@@ -120,9 +62,4 @@ function reasonOf(error) {
         .split('\n')
         .filter((line) => line.startsWith('E:'))
         .join(' ') || said;
-}
-
-function refuse(why) {
-  console.error(`no nats-server was got: ${why}\n${OTHERWISE}`);
-  process.exitCode = 1;
 }

@@ -10,9 +10,10 @@ import { fileURLToPath } from 'node:url';
 /** Older servers lose tasks: see docs/guides/many-machines.md. */
 export const LEAST_VERSION = '2.10.27';
 
-/** The path to which `npm run nats:server` downloads the server. git ignores it. */
-export const CACHE = fileURLToPath(new URL('../.cache/nats-server', import.meta.url));
+/** The paths to which `npm run nats:server` downloads the oldest and the newest server. git ignores them. */
+const CACHE = fileURLToPath(new URL('../.cache/nats-server', import.meta.url));
 export const CACHED = join(CACHE, 'nats-server');
+export const CACHED_NEWEST = join(CACHE, 'newest', 'nats-server');
 
 export const LEFT_OUT = `many machines: left out, no nats-server ≥ ${LEAST_VERSION}: npm run nats:server`;
 

@@ -3,11 +3,14 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../examples/example.js';
 
 const PROGRAM = fileURLToPath(new URL('./give-up.mjs', import.meta.url));
 
 async function giveUp(addon: string, how: 'time-out' | 'close', isolation = 'thread'): Promise<unknown> {
-  const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, addon, how, isolation]);
+  // The databases leave hundreds of megabytes there.
+  const env = { ...process.env, TMPDIR: temporaryFolder() };
+  const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, addon, how, isolation], { env });
   return JSON.parse(stdout);
 }
 

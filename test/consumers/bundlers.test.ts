@@ -40,6 +40,8 @@ afterAll(async () => {
 /** Opens a page and waits for its squares. Returns the code that it loaded. */
 async function openPage(url: string): Promise<string> {
   const page = await browser.newPage();
+  // In CI, this browser runs at a low priority.
+  page.setDefaultTimeout(180_000);
   const scripts: Promise<string>[] = [];
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error)));
@@ -48,7 +50,7 @@ async function openPage(url: string): Promise<string> {
   });
   try {
     await page.goto(url);
-    const squares = page.getByText('4 9', { exact: true }).waitFor({ timeout: 30_000 });
+    const squares = page.getByText('4 9', { exact: true }).waitFor();
     await squares.catch((error: Error) => expect.fail(`${errors.join('\n')}\n${error.message}`));
     return (await Promise.all(scripts)).join('\n');
   } finally {
