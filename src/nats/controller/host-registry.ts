@@ -1,0 +1,180 @@
+import type { SchedulerLike } from 'rxjs';
+import type { Broker } from '../../contract/broker.js';
+import { describeThrown } from '../../errors/describe-thrown.js';
+import { Channel } from '../protocol/channel.js';
+import type { ControllerNotice, HostNotice, Parting, Terms, UpMessage } from '../protocol/messages.js';
+import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
+import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
+import { Timers } from '../protocol/timers.js';
+import { RemoteHost } from './remote-host.js';
+
+/** So many ended sessions are remembered, so that a late packet does not begin one again. */
+const REMEMBERED = 10_000;
+
+export interface RegistryConfig {
+  readonly broker: Broker;
+  readonly clock: SchedulerLike;
+  readonly pool: string;
+  readonly terms: Terms;
+  readonly hostTimeout: number;
+  /** False while the silence of a host proves nothing. */
+  canJudge(): boolean;
+  receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void;
+  changed(host: RemoteHost): void;
+  /** The session has ended: by a loss for this reason, or in order. */
+  ended(host: RemoteHost, reason: string | undefined): void;
+}
+
+/** Invites hosts, keeps a session with each, and notices when one falls silent. */
+export class HostRegistry {
+  /** By the id of the host. */
+  readonly hosts: Map<string, RemoteHost> = new Map();
+  private readonly sessions = new Map<string, RemoteHost>();
+  private readonly expired = new Set<string>();
+  private readonly config: RegistryConfig;
+  private readonly timers: Timers;
+  private arrivals = 0;
+  private farewell: { readonly parting: Parting; done: (() => void) | undefined } | undefined;
+
+  constructor(config: RegistryConfig) {
+    const { broker, clock, pool, terms } = config;
+    this.config = config;
+    this.timers = new Timers(clock);
+    const listener = packetListener<HostNotice>(
+      (notice) => this.noticed(notice),
+      (packet) => this.receive(packet, 0),
+    );
+    broker.subscribe(allControllers(pool), listener);
+    broker.subscribe(oneController(pool, terms.controller), listener);
+    this.timers.every(terms.heartbeatMs, () => this.tick());
+    this.announce();
+  }
+
+  /** Takes a packet of a host, with its position if it came through a stream. */
+  receive(packet: Packet, position: number): void {
+    this.heardFrom(packet.session, position > 0)?.channel.receive(packet, position);
+  }
+
+  reconnected(): void {
+    // Hosts need time to reconnect, too.
+    for (const host of this.hosts.values()) host.silentMs = 0;
+    this.announce();
+  }
+
+  /** Says goodbye, and calls `done` when each host has answered or fallen silent. */
+  part(parting: Parting, done: () => void): void {
+    this.farewell = { parting, done };
+    this.announce();
+    for (const host of [...this.hosts.values()]) {
+      host.channel.close();
+      host.phase = 'stopping';
+      host.report();
+      if (host.isOverdue) this.end(host, 'went away');
+    }
+    this.finishIfAlone();
+  }
+
+  /** Waits for no host any more. */
+  abandon(): void {
+    for (const host of [...this.hosts.values()]) this.end(host, undefined);
+  }
+
+  end(host: RemoteHost, reason: string | undefined): void {
+    if (!this.sessions.delete(host.session)) return;
+    this.hosts.delete(host.hostId);
+    this.expired.add(host.session);
+    if (this.expired.size > REMEMBERED) this.expired.delete(this.expired.values().next().value as string);
+    if (reason !== undefined) this.tellExpired(host.session);
+    host.channel.close();
+    this.config.ended(host, reason);
+    this.finishIfAlone();
+  }
+
+  private finishIfAlone(): void {
+    const done = this.farewell?.done;
+    if (!this.farewell || !done || this.hosts.size > 0) return;
+    this.farewell.done = undefined;
+    this.timers.stop();
+    done();
+  }
+
+  private announce(subject = allHosts(this.config.pool)): void {
+    const { terms, broker, canJudge } = this.config;
+    const parting = this.farewell?.parting;
+    if (parting) broker.publish(subject, writeNotice<ControllerNotice>({ type: 'part', terms, parting }));
+    else if (canJudge()) broker.publish(subject, writeNotice<ControllerNotice>({ type: 'invite', terms }));
+  }
+
+  private tellExpired(session: string): void {
+    const { broker, pool } = this.config;
+    // Tasks that are kept for the next controller must go on.
+    if (this.farewell) return;
+    broker.publish(oneHost(pool, parseSessionId(session).hostId), writeNotice<ControllerNotice>({ type: 'expired', session }));
+  }
+
+  private noticed(notice: HostNotice): void {
+    if (notice.type === 'available') {
+      if (!this.farewell) this.announce(oneHost(this.config.pool, notice.hostId));
+      return;
+    }
+    if (notice.type === 'parted') {
+      const host = this.sessions.get(notice.session);
+      if (host) this.end(host, this.farewell ? undefined : 'gave up its tasks');
+      return;
+    }
+    const host = this.heardFrom(notice.session, false);
+    if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
+    const { room, isStorageFull, details } = notice;
+    Object.assign(host, { room, isStorageFull, details, mayYield: true });
+    this.config.changed(host);
+  }
+
+  private heardFrom(session: string, isStored: boolean): RemoteHost | undefined {
+    const host = this.sessions.get(session) ?? this.begin(session, isStored);
+    if (!host) return undefined;
+    host.silentMs = 0;
+    if (host.isOverdue) this.setOverdue(host, false);
+    return host;
+  }
+
+  private begin(session: string, isStored: boolean): RemoteHost | undefined {
+    if (this.farewell || this.expired.has(session)) return undefined;
+    const { broker, clock, pool, terms } = this.config;
+    const { hostId } = parseSessionId(session);
+    const before = this.hosts.get(hostId);
+    // What the host has stored in its last session must be read first.
+    if (before && terms.run && !isStored) return void Object.assign(before, { silentMs: 0 });
+    if (before) this.end(before, terms.run ? undefined : 'gave up its tasks');
+    if (this.farewell) return undefined;
+    const channel: RemoteHost['channel'] = new Channel({
+      broker,
+      clock,
+      session,
+      subject: oneHost(pool, hostId),
+      receive: (message, bytes, position) => this.config.receive(host, message, bytes, position),
+      unreadable: (error) => this.end(host, `sent a message that cannot be read (${describeThrown(error)})`),
+    });
+    const host = new RemoteHost(++this.arrivals, session, hostId, channel);
+    channel.open();
+    this.sessions.set(session, host);
+    this.hosts.set(hostId, host);
+    return host;
+  }
+
+  private setOverdue(host: RemoteHost, isOverdue: boolean): void {
+    host.isOverdue = isOverdue;
+    host.report();
+    this.config.changed(host);
+  }
+
+  private tick(): void {
+    const { terms, hostTimeout, canJudge } = this.config;
+    this.announce();
+    if (!this.farewell && !canJudge()) return;
+    for (const host of [...this.hosts.values()]) {
+      host.silentMs += terms.heartbeatMs;
+      if (host.silentMs >= (this.farewell ? hostTimeout : terms.ackWait)) this.end(host, 'went away');
+      else if (host.silentMs >= hostTimeout && !host.isOverdue) this.setOverdue(host, true);
+    }
+  }
+}

@@ -1,0 +1,138 @@
+import type { StreamInfo } from '../../contract/broker.js';
+import { describeThrown } from '../../errors/describe-thrown.js';
+import { decodeError } from '../../wire/decode-registered-error.js';
+import { RunEndedError } from '../nats-errors.js';
+import { decode } from '../protocol/codec.js';
+import { Reassembler, readPacket, writeNotice } from '../protocol/packet.js';
+import { standbys } from '../protocol/subjects.js';
+import { RunLedger } from './run-ledger.js';
+import { RETRY_MS, type RunStore } from './run-store.js';
+import { recordPackets, type StateRecord } from './state-record.js';
+
+const POLLS_PER_LEASE = 8;
+
+/** The lead of a run, at the moment when it was won. */
+export interface Lead {
+  readonly record: StateRecord;
+  readonly ledger: RunLedger;
+  /** The state stream; its last message is the claim. */
+  readonly info: StreamInfo;
+  readonly claimedAt: number;
+}
+
+export interface ElectionEvents {
+  won(lead: Lead): void;
+  /** Another controller has delivered all results. */
+  completed(): void;
+  /** The run was over, or ending, before this controller came. Its streams are gone, so a new one can begin. */
+  cleared(): void;
+}
+
+/** Waits until the lead of a run is free, and claims it. Meanwhile it follows the records of the leader. */
+export class LeaderElection {
+  private readonly store: RunStore;
+  private readonly id: string;
+  private readonly events: ElectionEvents;
+  private readonly ledger = new RunLedger();
+  private readonly reassembler = new Reassembler();
+  /** The stream as it was found. */
+  private found: StreamInfo | undefined;
+  private record: StateRecord | undefined;
+  private read = 0;
+  private silentMs = 0;
+  private claimedAt: number | undefined;
+  private isOver = false;
+  private unfollow: (() => void) | undefined;
+
+  constructor(store: RunStore, id: string, events: ElectionEvents) {
+    this.store = store;
+    this.id = id;
+    this.events = events;
+    store.create(store.state, (info) => {
+      this.found = info;
+      this.decide(info);
+    });
+  }
+
+  stop(): void {
+    this.isOver = true;
+    this.unfollow?.();
+  }
+
+  private poll(ms: number): void {
+    const { store } = this;
+    this.unfollow ??= store.state.follow(1, (sequence, bytes) => this.receive(sequence, bytes));
+    store.timers.after(ms, () => {
+      this.silentMs += ms;
+      store.info(store.state, (info) => this.decide(info));
+    });
+  }
+
+  private decide(info: StreamInfo | undefined): void {
+    const { store, record, events } = this;
+    const { name, run, leaseTimeout } = store.options;
+    if (this.isOver) return;
+    if (!info || info.created !== this.found?.created) {
+      this.stop();
+      if (!record?.standbys.includes(this.id)) return events.cleared();
+      return store.failed(new RunEndedError(`the run that this controller waited for is gone, and it is unknown how it ended: ${store.state.name} was deleted`));
+    }
+    const isEmpty = info.first === 0 || info.first > info.last;
+    const isRead = isEmpty || this.read >= info.last;
+    const isFree = info.last === 0 || (isRead && this.silentMs >= (record?.leaseMs ?? leaseTimeout));
+    if (!isFree) {
+      if (!record?.standbys.includes(this.id)) store.broker.publish(standbys(name, run), writeNotice(this.id));
+      return this.poll(record && !record.ending ? leaseTimeout / POLLS_PER_LEASE : RETRY_MS / 5);
+    }
+    if (!record?.ending) return this.claim(info);
+    // The last leader died before it had cleaned up.
+    this.stop();
+    store.delete(info.created, record.ending.error ? events.cleared : events.completed);
+  }
+
+  private claim(info: StreamInfo): void {
+    const { store, id } = this;
+    const { runId = store.connector.uniqueId(), epoch = 0, standbys = [] } = this.record ?? {};
+    const others = standbys.filter((each) => each !== id);
+    const record = { runId, epoch: epoch + 1, leaseMs: store.options.leaseTimeout, standbys: others };
+    const [packet] = recordPackets(record, id, info.last, store.broker.maxMessageBytes);
+    this.claimedAt ??= store.connector.clock.now();
+    store.state.append(packet as Uint8Array, info.last, (fault, sequence) => {
+      if (this.isOver) return;
+      if (!fault) this.win(record, sequence);
+      else if (fault.kind === 'full' || fault.kind === 'refused') store.fail(store.state, fault);
+      // If only the reply was lost, the claim is read back.
+      else this.poll(RETRY_MS / 5);
+    });
+  }
+
+  private win(record: StateRecord, last: number): void {
+    const { ledger, claimedAt = 0 } = this;
+    this.stop();
+    this.events.won({ record, ledger, claimedAt, info: { ...(this.found as StreamInfo), last } });
+  }
+
+  private receive(sequence: number, bytes: Uint8Array): void {
+    const packet = readPacket(bytes);
+    this.read = sequence;
+    this.silentMs = 0;
+    if (!packet || this.isOver) return;
+    this.reassembler.add(packet, sequence, (whole) => {
+      const record = decode(whole) as StateRecord;
+      if (packet.session === this.id) return this.win(record, sequence);
+      this.record = record;
+      if (record.checkpoint) this.ledger.apply(record.checkpoint);
+      if (record.ending) this.ended(record, sequence);
+    });
+  }
+
+  private ended({ ending, standbys }: StateRecord, sequence: number): void {
+    const hasWaited = standbys.includes(this.id) || (!ending?.error && sequence > (this.found?.last ?? 0));
+    if (!hasWaited) return;
+    this.stop();
+    if (!ending?.error) return this.events.completed();
+    const cause = decodeError(ending.error);
+    const message = `the run has ended early in the controller that led it: ${describeThrown(cause)}`;
+    this.store.failed(new RunEndedError(message, { cause }));
+  }
+}

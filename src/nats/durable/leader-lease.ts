@@ -1,0 +1,110 @@
+import { ConnectionError, ReplacedError } from '../nats-errors.js';
+import { readPacket } from '../protocol/packet.js';
+import type { Lead } from './leader-election.js';
+import { RETRY_MS, type RunStore } from './run-store.js';
+import { recordPackets, type StateRecord } from './state-record.js';
+
+/** Records that a snapshot has replaced are deleted when there are so many. */
+const PURGE_AFTER = 64;
+/** How long the stream may report fewer messages than it has confirmed: during an election a server may lag behind. */
+const LAG_MS = 30_000;
+
+/** Writes the records of the leader, one at a time. Each renews its lease. */
+export class LeaderLease {
+  readonly standbys: Set<string>;
+  isStorageFull = false;
+  private readonly store: RunStore;
+  private readonly id: string;
+  private readonly lead: Lead;
+  private last: number;
+  private renewedAt: number;
+  private purgedBefore = 0;
+  private bytesSincePurge = Number.POSITIVE_INFINITY;
+  private behindSince: number | undefined;
+
+  constructor(store: RunStore, id: string, lead: Lead) {
+    this.store = store;
+    this.id = id;
+    this.lead = lead;
+    this.last = lead.info.last;
+    this.renewedAt = lead.claimedAt;
+    this.standbys = new Set(lead.record.standbys);
+  }
+
+  /** Whether no other controller can have taken the lead. False after a long silence, as that of a suspended process. */
+  get isCertain(): boolean {
+    return this.now - this.renewedAt < this.store.options.leaseTimeout;
+  }
+
+  /** Stores a record. If that cannot be done, the store is told why and `done` is not called. */
+  write(news: Partial<StateRecord>, done: () => void): void {
+    const { store, lead, last: before } = this;
+    const record = { ...lead.record, standbys: [...this.standbys], ...news };
+    const packets = recordPackets(record, this.id, before, store.broker.maxMessageBytes);
+    const next = (): void => {
+      const packet = packets[this.last - before];
+      if (packet) return this.append(packet, next);
+      if (record.checkpoint?.isSnapshot) this.purge(before + 1);
+      done();
+    };
+    next();
+  }
+
+  private get now(): number {
+    return this.store.connector.clock.now();
+  }
+
+  private append(packet: Uint8Array, done: () => void): void {
+    const { store, now: beganAt, isCertain } = this;
+    const stored = (): void => {
+      this.last++;
+      this.renewedAt = beganAt;
+      this.bytesSincePurge += packet.length;
+      this.behindSince = undefined;
+      done();
+    };
+    const attempt = (): void =>
+      store.state.append(packet, this.last, (...[fault]) => {
+        this.isStorageFull = fault?.kind === 'full';
+        if (!fault) stored();
+        else if (fault.kind === 'refused') store.fail(store.state, fault);
+        else this.verify(isCertain, stored, () => store.timers.after(RETRY_MS, attempt));
+      });
+    if (isCertain) attempt();
+    else this.verify(false, stored, attempt);
+  }
+
+  /** Finds out what follows the last message that is known to be stored: one whose reply was lost, nothing, or another leader. */
+  private verify(wasCertain: boolean, stored: () => void, missing: () => void): void {
+    const { store } = this;
+    const replaced = (): void =>
+      store.failed(new ReplacedError('another controller has taken this run over: this one was silent for too long'));
+    store.info(store.state, (info) => {
+      if (info?.created !== this.lead.info.created)
+        return wasCertain && !this.hasStoodStill ? store.deleted(store.state) : replaced();
+      if (info.last > this.last + 1) return replaced();
+      if (info.last < this.last) this.behindSince ??= this.now;
+      if (this.now - (this.behindSince ?? this.now) > LAG_MS)
+        return store.failed(new ConnectionError(`the server has lost messages of ${store.state.name} that it had confirmed`));
+      if (info.last <= this.last) return missing();
+      let isAnswered = false;
+      const answer = (then: () => void): void => {
+        if (isAnswered) return;
+        isAnswered = true;
+        unfollow();
+        then();
+      };
+      const unfollow = store.state.follow(info.last, (_, bytes) => answer(readPacket(bytes)?.session === this.id ? stored : replaced));
+      store.timers.after(store.options.leaseTimeout, () => answer(missing));
+    });
+  }
+
+  private purge(before: number): void {
+    if (before - this.purgedBefore < PURGE_AFTER && this.bytesSincePurge < this.lead.info.maxBytes / 8) return;
+    this.store.state.purge(before, (...[fault]) => {
+      if (fault) return;
+      this.purgedBefore = before;
+      this.bytesSincePurge = 0;
+    });
+  }
+}

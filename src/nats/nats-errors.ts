@@ -1,0 +1,27 @@
+import { describeThrown } from '../errors/describe-thrown.js';
+import { RearguardError } from '../errors/error-classes.js';
+
+/** No NATS server could be reached or used: the address is wrong, the credentials were refused, JetStream is off, or a permission is missing. `cause` is the error of the NATS client. */
+export class ConnectionError extends RearguardError {
+  override readonly name: string = 'ConnectionError';
+}
+
+/** The NATS server is too old: its version is known to lose tasks after a crash. */
+export class ServerVersionError extends ConnectionError {
+  override readonly name = 'ServerVersionError';
+  /** Version that the server reports. */
+  readonly version: string;
+  constructor(version: string, message: string) {
+    super(message);
+    this.version = version;
+  }
+}
+
+/** Another controller has taken over the run, because this one was silent for longer than `leaseTimeout`. The run continues there, and nothing is lost. */
+export class ReplacedError extends RearguardError {
+  override readonly name = 'ReplacedError';
+}
+
+/** Wraps an error of the NATS client in a `ConnectionError` that says what failed. Errors of this library are returned unchanged. */
+export const asConnectionError = (error: unknown, what: string): unknown =>
+  error instanceof RearguardError ? error : new ConnectionError(`${what}: ${describeThrown(error)}`, { cause: error });
