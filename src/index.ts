@@ -38,7 +38,14 @@ export type {
   SolveOptions,
   WorkerPoolOptions,
 } from './contract/pool-options.js';
-export type { Percentiles, Phase, PoolStatus, SolverStatus, WorkerStatus } from './contract/pool-status.js';
+export type {
+  HostDetails,
+  Percentiles,
+  Phase,
+  PoolStatus,
+  SolverStatus,
+  WorkerStatus,
+} from './contract/pool-status.js';
 export type { Member, MemberState, Quorum } from './contract/quorum.js';
 export type { DemandScheduler, ReadableStreamLike, Scheduler, TaskSource } from './contract/scheduler.js';
 export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './contract/solver.js';

@@ -7,12 +7,21 @@
  */
 
 export type { HostPhase, HostStatus, WorkerHost } from './nats/host/host-types.js';
-export { ConnectionError, ReplacedError, ServerVersionError } from './nats/nats-errors.js';
+export {
+  ConnectionError,
+  ReplacedError,
+  RunDeletedError,
+  RunEndedError,
+  ServerVersionError,
+  StorageFullError,
+} from './nats/nats-errors.js';
 export { natsPool } from './nats/nats-pool.js';
+export { openNatsPool } from './nats/open-nats-pool.js';
 export type {
+  ControllerOptions,
   NatsConnect,
   NatsPoolOptions,
-  NatsRetry,
+  OpenNatsPoolOptions,
   ServeWorkersOptions,
   WhenLeft,
 } from './nats/options/nats-options.js';

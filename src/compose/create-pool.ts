@@ -1,6 +1,6 @@
 import type { SchedulerLike } from 'rxjs';
 import { background, captureContext, channels, createSpinWait, snapshotTask, warn } from '#platform';
-import { Crew } from '../crew/crew.js';
+import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { StartTimer } from '../crew/timers.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
@@ -8,8 +8,8 @@ import type { OpenLink } from '../link/link.js';
 import type { CheckedPoolOptions } from '../options/check-options.js';
 import { routingOf } from '../options/routing-option-rules.js';
 import { capacityOf } from '../options/window-option-rules.js';
-import { PoolEngine } from '../pool/pool-engine.js';
-import type { PoolCore } from '../pool/pool-types.js';
+import { PoolEngine, type StageEvents } from '../pool/pool-engine.js';
+import type { PoolCore, PoolCrew } from '../pool/pool-types.js';
 import { makeQueue } from '../queue/make-queue.js';
 import { PoolMembership } from '../quorum/pool-members.js';
 import { termination } from '../quorum/termination.js';
@@ -25,33 +25,44 @@ const withFairClock =
     return () => waiting.unsubscribe();
   };
 
+/** Creates the workers of this machine. They are started, even later ones, in the present async context. */
+export function createCrew(
+  options: CheckedPoolOptions,
+  open: OpenLink,
+  clock: SchedulerLike,
+  events: CrewEvents,
+): Crew {
+  const inContext = captureContext();
+  const timers = clock === wallClock && { background, fair: withFairClock };
+  return new Crew({ ...options, ...timers, clock, open: (id, told) => inContext(() => open(id, told)) }, events);
+}
+
+/** Creates a pool on this machine and starts its workers. */
+export const createPool = (options: CheckedPoolOptions, open: OpenLink, clock: SchedulerLike = wallClock): PoolCore =>
+  assemblePool(options, clock, ({ workers }) => createCrew(options, open, clock, workers), open);
+
 /**
- * Assembles a pool from its stages and starts its workers. This is the only place that knows every stage; it makes no
- * decisions.
+ * Assembles a pool from its stages. This is the only place that knows every stage; it makes no decisions.
+ *
+ * @param open - the way to the workers; undefined if they are on other machines
  */
-export function createPool(options: CheckedPoolOptions, open: OpenLink, clock: SchedulerLike = wallClock): PoolCore {
+export function assemblePool(
+  options: CheckedPoolOptions,
+  clock: SchedulerLike,
+  crewOf: (events: StageEvents) => PoolCrew,
+  open?: OpenLink,
+): PoolEngine {
   const { concurrency, queueCapacity, startTimeout, stopTimeout, recycle, checkClones } = options;
   const { maxQueue = Number.POSITIVE_INFINITY } = options;
   const watch = new ObserverHub(() => clock.now());
-  // Workers are started, even later ones, in the async context in which the pool was opened.
-  const inContext = captureContext();
-  if (channels) watch.add(channels(options.name, inContext));
+  if (channels) watch.add(channels(options.name, captureContext()));
   const patience = { startTimeout, stopTimeout, checkClones };
   const later = (work: () => void): void => void clock.schedule(work);
   const capacity = capacityOf(options);
   const config = { window: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later };
   return new PoolEngine({ ...config, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
     const membership = new PoolMembership();
-    const crew = new Crew(
-      {
-        ...options,
-        open: (id, events) => inContext(() => open(id, events)),
-        clock,
-        background: clock === wallClock ? background : undefined,
-        fair: clock === wallClock ? withFairClock : undefined,
-      },
-      core.workers,
-    );
+    const crew = crewOf(core);
     const dispatcher = new Dispatcher({
       ...options,
       afterTasks: recycle.afterTasks,
@@ -59,23 +70,25 @@ export function createPool(options: CheckedPoolOptions, open: OpenLink, clock: S
       clock,
       fair: clock === wallClock ? fairClock : undefined,
       watch,
-      toTable: open.toTable,
+      toTable: open?.toTable,
+      isRemote: !open,
+      hasLabels: !open,
       send: (worker, frame, transfer) => crew.send(worker, frame, transfer),
       revokeUnstarted: (worker, count) => crew.revokeUnstarted(worker, count),
       spinWait: clock === wallClock ? createSpinWait() : undefined,
       snapshotTask,
-      poll: (worker) => crew.poll(worker),
-      running: (worker) => crew.running(worker),
-      terminateWorker: (worker, what) => crew.terminateWorker(worker, what),
-      setWantedWorkers: (workers) => crew.setWantedWorkers(workers),
+      poll: (worker) => crew.poll?.(worker),
+      running: (worker) => crew.running?.(worker),
+      terminateWorker: (worker, what) => crew.terminateWorker?.(worker, what),
+      setWantedWorkers: (workers) => crew.setWantedWorkers?.(workers),
       changed: () => core.changed(),
     });
-    open.logs?.connect(core.logs$, watch);
-    open.lingering?.connect(core, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
+    open?.logs?.connect(core.logs$, watch);
+    open?.lingering?.connect(core, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
     const calls = () => promiseSink({ later, told: () => core.changed() });
     return {
       membership,
-      lingering: open.lingering,
+      lingering: open?.lingering,
       crew,
       dispatcher,
       calls,

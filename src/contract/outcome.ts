@@ -32,6 +32,8 @@ export interface FailedAttempt {
   /** The error of this attempt: a `TaskError` or one of its subclasses, `TaskTimeoutError` and `WorkerLostError`. */
   readonly error: Error;
   readonly workerId: number;
+  /** Name of the host that ran it, if that was another machine. */
+  readonly host?: string | undefined;
   /** Running time in milliseconds. If the worker was lost, the time since the task was handed to it. */
   readonly ranMs: number;
   /**

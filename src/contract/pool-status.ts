@@ -6,11 +6,26 @@ import type { MemberState } from './quorum.js';
  */
 export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
 
+/** What a host says about itself, over all controllers that it serves. A controller learns it about twice a second. */
+export interface HostDetails {
+  /** Its option `labels`, sorted. */
+  readonly labels: readonly string[];
+  /** Number of tasks that it runs at a time. */
+  readonly slots: number;
+  /** Tasks that run on it or wait there for a worker. */
+  readonly held: number;
+  /** Milliseconds since the oldest of them arrived; 0 if there is none. */
+  readonly oldestMs: number;
+  readonly workers: readonly Pick<WorkerStatus, 'id' | 'state' | 'tasks' | 'busyMs'>[];
+}
+
 /** Status of one worker. */
 export interface WorkerStatus {
   readonly id: number;
   /** Name of the host, if this is a host with a crew of its own; see `rearguard/nats`. */
   readonly name?: string | undefined;
+  /** More about the host, if this is one. */
+  readonly host?: HostDetails | undefined;
   readonly state: MemberState;
   /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
   readonly tasks: number;
@@ -47,6 +62,8 @@ export interface PoolStatus {
   readonly closing: boolean;
   /** Whether the pool is paused and hands no new tasks to workers; see `pause()`. */
   readonly paused: boolean;
+  /** Only of `natsPool`: the server has no room for what must be stored, so the run stands still. See `storageTimeout`. */
+  readonly storageFull?: boolean;
   /** Number of tasks taken from schedulers or given to `run()`. */
   readonly pulled: number;
   /** Number of child tasks. */

@@ -43,7 +43,7 @@ export class Dispatcher {
   private readonly calls: CallCoalescer;
   private current: PlanState;
   private readonly config: DispatcherConfig;
-  private readonly timeouts: TimeoutMonitor;
+  readonly timeouts: TimeoutMonitor;
   private readonly sender: TaskSender;
   private readonly retries: RetryTimers;
   private readonly wakeUp: DeadlineTimer;
@@ -93,6 +93,18 @@ export class Dispatcher {
    */
   apply(event: PlanEvent): void {
     this.events.push(event);
+    this.flush();
+  }
+
+  /** Processes all events that `work` applies together. */
+  together(work: () => void): void {
+    const { busy } = this;
+    this.busy = true;
+    try {
+      work();
+    } finally {
+      this.busy = busy;
+    }
     this.flush();
   }
 

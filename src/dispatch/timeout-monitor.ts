@@ -1,8 +1,9 @@
 import type { SchedulerLike } from 'rxjs';
-import type { Task, WorkerId } from '../contract/task.js';
+import type { LeaseId, Task, WorkerId } from '../contract/task.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import type { PlanEvent } from './plan/model/events-and-commands.js';
+import { taskOf } from './plan/model/leases.js';
 import type { PlanState } from './plan/model/plan-state.js';
 import { hasLeases } from './plan/model/running-totals.js';
 import { sharedWindow } from './plan/windows/window-events.js';
@@ -16,6 +17,8 @@ export interface TimeoutMonitorConfig {
    * always could.
    */
   readonly fair?: (SchedulerLike & { stoodStill(from: number, to: number): number }) | undefined;
+  /** The workers are on other machines, whose hosts keep the time limits. */
+  readonly isRemote?: boolean;
   /** Returns the content of a worker's lease block, if it has one. */
   running(worker: WorkerId): readonly RunningLease[] | undefined;
   /** Terminates a worker by force; `lost` follows. */
@@ -45,7 +48,20 @@ export class TimeoutMonitor {
 
   /** Schedules a check at time `at`. */
   arm(at: number): void {
-    this.deadlines.arm(at);
+    if (!this.config.isRemote) this.deadlines.arm(at);
+  }
+
+  /** Fails an attempt that has exceeded its time limit. */
+  expire(worker: WorkerId, lease: LeaseId, ranMs: number, at: number): void {
+    const { ledger } = this;
+    const window = sharedWindow(ledger.state, worker, lease);
+    const tasks = (window?.leases ?? [lease]).flatMap((each) => taskOf(ledger.state.workers.get(worker), each) ?? []);
+    const [task] = tasks.sort((a, b) => (a.timeout ?? Number.MAX_VALUE) - (b.timeout ?? Number.MAX_VALUE));
+    if (!task) return;
+    const error = timeoutError(task);
+    // A window of several tasks runs again one by one, whatever the retry rule says.
+    const retryAfterMs = window ? undefined : ledger.retryAfter(task, error);
+    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at });
   }
 
   /** Cancels the timer if no worker holds a task. */
@@ -65,12 +81,7 @@ export class TimeoutMonitor {
       at,
       (since) => config.fair?.stoodStill(since, at) ?? 0,
     );
-    for (const { worker, lease, task, ranMs } of expired) {
-      const error = timeoutError(task);
-      // A window of several tasks runs again one by one, whatever the retry rule says.
-      const retryAfterMs = sharedWindow(ledger.state, worker, lease) ? undefined : ledger.retryAfter(task, error);
-      ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at });
-    }
+    for (const { worker, lease, ranMs } of expired) this.expire(worker, lease, ranMs, at);
     const before = this.suspected;
     this.suspected = new Set();
     for (const { worker, what } of unresponsive) {

@@ -26,7 +26,7 @@ export interface TimeoutScanResult {
  * the whole machine may have stood still.
  */
 export function scanTimeouts(
-  state: Readonly<PlanState>,
+  state: Pick<PlanState, 'workers' | 'grace' | 'windows'>,
   running: (worker: WorkerId) => readonly RunningLease[] | undefined,
   now: number,
   stoodStill: (since: number) => number = () => 0,

@@ -21,21 +21,18 @@ export interface FailureAttempt extends Omit<Failure, 'task' | 'history' | 'atte
   readonly attempt: number;
   readonly workerId: number;
   readonly ranMs: number;
+  readonly host?: string;
   readonly logs: FailedAttempt['logs'];
 }
 
 type ErrorFields = Omit<Failure, 'task' | 'history' | 'attempts'>;
 
-/** Replaces the task number in a message. The crew of a host numbers its tasks itself, so its numbers differ from those of the run. */
-const withRunIndex = (message: string, index: number | undefined): string =>
-  index === undefined ? message : message.replace(/^task \d+/, `task ${index}`);
-
-function encodeTaskError(error: Error, index: number | undefined): ErrorFields {
+function encodeTaskError(error: Error): ErrorFields {
   const lost = error instanceof WorkerLostError ? error : undefined;
   const late = error instanceof TaskTimeoutError ? error : undefined;
   return {
     kind: lost ? 'lost' : late ? 'timeout' : 'task',
-    message: withRunIndex(error.message, index),
+    message: error.message,
     cause: 'cause' in error && error.cause !== undefined ? encodeError(error.cause) : undefined,
     timeout: late?.timeout ?? 0,
     reason: lost?.reason ?? '',
@@ -44,20 +41,16 @@ function encodeTaskError(error: Error, index: number | undefined): ErrorFields {
 }
 
 /** Converts a failed task and its attempts into a form that can be sent. */
-export function encodeFailure(
-  task: unknown,
-  last: FailedAttempt,
-  history: readonly FailedAttempt[],
-  index?: number,
-): Failure {
-  const attempt = ({ error, attempt, workerId, ranMs, logs }: FailedAttempt): FailureAttempt => ({
+export function encodeFailure(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[]): Failure {
+  const attempt = ({ error, attempt, workerId, ranMs, logs, host }: FailedAttempt): FailureAttempt => ({
     attempt,
     workerId,
     ranMs,
     logs,
-    ...encodeTaskError(error, index),
+    ...(host && { host }),
+    ...encodeTaskError(error),
   });
-  return { task, attempts: last.attempt, ...encodeTaskError(last.error, index), history: history.map(attempt) };
+  return { task, attempts: last.attempt, ...encodeTaskError(last.error), history: history.map(attempt) };
 }
 
 function decodeTaskError(
@@ -78,12 +71,7 @@ export function decodeFailure({ task, history, ...last }: Failure): readonly Fai
     workerId: each.workerId,
     ranMs: each.ranMs,
     ...(each.logs && { logs: each.logs }),
+    ...(each.host && { host: each.host }),
     error: decodeTaskError(i === history.length - 1 ? last : each, task, each.attempt),
   }));
-}
-
-/** Returns the failure of a task that no worker has reported: it could not be sent, or its hosts were lost. */
-export function failureOf(task: unknown, error: Error, attempts: number): Failure {
-  const last = { attempt: attempts, error, workerId: 0, ranMs: 0 };
-  return encodeFailure(task, last, [last]);
 }

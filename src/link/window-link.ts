@@ -5,14 +5,16 @@ import type { Link, LinkEvents, OpenLink } from './link.js';
 /**
  * Wraps links for workers with a batch solver. Above, each `tasks` frame is a window, and each of its tasks has a lease.
  * Below, the window is one task with the first of these leases. So threads, processes and lease blocks know no windows.
+ *
+ * @param isOn - for a host, which learns from its first worker whether it has a batch solver
  */
-export function windowLinks(open: OpenLink): OpenLink {
+export function windowLinks(open: OpenLink, isOn: () => boolean = () => true): OpenLink {
   // Without `toTable`: a table would travel in place of the window.
   const { lingering, logs } = open;
-  return Object.assign((id: number, events: LinkEvents) => windowLink(open, id, events), { lingering, logs });
+  return Object.assign((id: number, events: LinkEvents) => windowLink(open, id, events, isOn), { lingering, logs });
 }
 
-function windowLink(open: OpenLink, id: number, events: LinkEvents): Link {
+function windowLink(open: OpenLink, id: number, events: LinkEvents, isOn: () => boolean): Link {
   /** The number of tasks in each window that the worker has, by its first lease. */
   const sizes = new Map<LeaseId, number>();
   const close = (first: LeaseId): LeaseId[] => {
@@ -21,6 +23,7 @@ function windowLink(open: OpenLink, id: number, events: LinkEvents): Link {
     return Array.from({ length }, (_, at) => first + at);
   };
   const receive = (frame: UpFrame): void => {
+    if (!isOn()) return events.frame(frame);
     if (frame.type === 'returned') return events.frame({ ...frame, leases: frame.leases.flatMap(close) });
     if (frame.type !== 'outcomes') return events.frame(frame);
     for (const at of frame.values.keys()) {
@@ -31,12 +34,12 @@ function windowLink(open: OpenLink, id: number, events: LinkEvents): Link {
   const link = open(id, { ...events, frame: receive });
   return {
     id,
-    send(frame) {
-      if (frame.type !== 'tasks') return link.send(frame);
+    send(frame, transfer) {
+      if (frame.type !== 'tasks' || !isOn()) return link.send(frame, transfer);
       link.send({ ...frame, values: [frame.values], timed: true });
       sizes.set(frame.first, frame.values.length);
     },
-    revokeUnstarted: (count) => link.revokeUnstarted(count)?.flatMap(close),
+    revokeUnstarted: (count) => link.revokeUnstarted(count)?.flatMap((lease) => (isOn() ? close(lease) : lease)),
     running: () => link.running(),
     terminate: () => link.terminate(),
     keepProcessAlive: (keeps) => link.keepProcessAlive(keeps),

@@ -22,6 +22,21 @@ export class ReplacedError extends RearguardError {
   override readonly name = 'ReplacedError';
 }
 
+/** This controller waited for another one that led the run, and there the run failed or was left. `cause` has the name and the message of that error. */
+export class RunEndedError extends RearguardError {
+  override readonly name = 'RunEndedError';
+}
+
+/** A stream of the run was deleted or purged by hand. The message names it. The hosts of the run end with this error, too. */
+export class RunDeletedError extends RearguardError {
+  override readonly name = 'RunDeletedError';
+}
+
+/** The server has no room for the streams of a run, or could store nothing for `storageTimeout`. */
+export class StorageFullError extends RearguardError {
+  override readonly name = 'StorageFullError';
+}
+
 /** Wraps an error of the NATS client in a `ConnectionError` that says what failed. Errors of this library are returned unchanged. */
 export const asConnectionError = (error: unknown, what: string): unknown =>
   error instanceof RearguardError ? error : new ConnectionError(`${what}: ${describeThrown(error)}`, { cause: error });

@@ -1,18 +1,14 @@
-import { nuid } from '#nats-client';
 import { WorkerPool } from '../api/worker-pool-observable.js';
-import { sourceFor } from '../compose/feed-request.js';
+import { sourceFor, streamOf } from '../compose/feed-request.js';
 import type { OnlyWithSolvers, SolverResult, SolversOf, SolverTask, WithSolver } from '../contract/named-solvers.js';
 import type { OnlyWithFile, ResultOf, TaskOf, WorkerModule } from '../contract/worker-input.js';
 import { abortedBy } from '../interop/abort-listeners.js';
-import { isThenable } from '../interop/is-thenable.js';
+import type { StartRun } from '../pool/mission-run.js';
 import { SharedMissionRun } from '../pool/share-run-among-subscribers.js';
-import { newMembership } from '../quorum/quorum-members.js';
-import { termination } from '../quorum/termination.js';
-import { makeSink } from '../results/make-sink.js';
-import type { InContext } from '../results/result-sink.js';
-import { NatsRun } from './controller/nats-run.js';
-import type { Delivered } from './controller/result-delivery.js';
-import { type CheckedNatsPool, checkNatsPool } from './options/check-nats-options.js';
+import { connectorOf } from './connector-of.js';
+import { openRemotePool } from './controller/remote-crew.js';
+import { DurableRun } from './durable/durable-run.js';
+import { type CheckedRun, checkNatsPool } from './options/check-nats-options.js';
 import type { NatsPoolOptions } from './options/nats-options.js';
 
 // This signature is first, or TypeScript would take the file and the name for the types of task and result.
@@ -35,31 +31,32 @@ export function natsPool<
   ...only: OnlyWithSolvers<SolversOf<M>>
 ): WorkerPool<P>;
 /**
- * Runs the tasks of a scheduler on many machines. It publishes them to NATS JetStream, where hosts (`serveWorkers`) fetch them, and emits their results.
+ * Runs the tasks of a scheduler on many machines. It is `workerPool` with hosts (`serveWorkers`) for its crew, and takes the same options, except those of the workers.
  *
  * ```text
- * scheduler ─► chunks ─► TASKS ═► hosts ═► RESULTS ─► pool$
- *    ◄──────────── credits ◄────────────────────────────┘
+ * scheduler ─► queue ═► hosts ═► RESULTS on the server ═► pool$
+ *    ◄──────────── credits ◄────────────────────────────────┘
  * ```
  *
- * Everything that was stored survives a crash of any process, including the server. A controller that crashed and is restarted with the same `run` continues where it stopped.
- * A controller that is started while another one leads the run waits, and takes over if the other one is silent for `leaseTimeout`. If the other one finishes the run, the waiting one completes, too.
+ * Each outcome is stored before it is delivered. A controller that crashed and is restarted with the same `run` continues where it stopped, with its order, keys, child tasks and retries.
+ * A controller that is started while another one leads the run waits, and takes over if the other one is silent for `leaseTimeout`. If the run ends there, it ends here in the same way.
+ * With the option `journal`, outcomes go into that file instead, and nothing is stored on the server.
  *
- * **Backpressure** the scheduler is asked for no more than `queueCapacity` tasks whose outcome was not taken. Results that wait for `processResult` count.
+ * **Backpressure** as in `workerPool`: `queueCapacity` and `queueBytes` limit the tasks, `resultCapacity` the results. Without a host, the run waits.
  *
- * **Cancellation** when the last subscriber leaves or `signal` is aborted, the scheduler is closed, the hosts are told to give up their tasks and leave, and everything stored is deleted.
- * With `whenLeft: 'keep'`, everything stored is kept instead, and the hosts go on.
+ * **Cancellation** when the last subscriber leaves or `signal` is aborted, the scheduler is closed, the hosts abort the tasks, and everything stored is deleted.
+ * With `whenLeft: 'keep'`, everything stored is kept instead, and the hosts finish what they have.
  *
- * **Guarantees** every task that was stored is executed at least once and has exactly one result in the result stream, whichever process crashes. One controller never delivers a result twice.
+ * **Guarantees** every task is executed at least once, whichever process crashes. One controller never delivers a result twice.
  * After a crash of the controller, the next one may deliver the results of the last 50 ms again. When the Observable has completed or errored, no timer or connection that was opened here is left.
  *
  * @typeParam T - task; anything that can be cloned.
  * @typeParam R - result.
  * @typeParam P - emitted value: the return value of `processResult`, or `R` without it.
  * @param options - the scheduler, the server, and the settings of the run.
- * @returns an Observable like that of `workerPool`: all subscribers share one run. It completes when the scheduler has finished, the outcome of every task was delivered and every host has left.
+ * @returns an Observable like that of `workerPool`: all subscribers share one run. It completes when the scheduler has finished, the outcome of every task was delivered and every host has let go of the run.
  * Everything stored is deleted before that. In `quorum$` and `status$` each member is a host. It errors with the first failed task's `TaskError`, `TaskTimeoutError` or `WorkerLostError` (unless `deadLetters`
- * is given), `SourceError`, the error that `processResult` threw, `ConnectionError`, `ServerVersionError`, `ReplacedError`, or the reason of `signal`.
+ * is given), `SourceError`, the error that `processResult` threw, `ConnectionError`, `ServerVersionError`, `ReplacedError`, `RunEndedError`, `RunDeletedError`, `StorageFullError`, or the reason of `signal`.
  * @throws OptionError: an option is missing, unknown or wrong; nothing was started.
  * @example
  * {@includeCode ../../examples/many-machines/divisors.ts}
@@ -86,51 +83,28 @@ export function natsPool<M extends WorkerModule = never>(
   options: NatsPoolOptions<TaskOf<M>, ResultOf<M>, unknown> & { readonly processResult: NonNullable<unknown> },
   ...only: OnlyWithFile<M>
 ): WorkerPool<unknown>;
-export function natsPool<T, R, P>(given: unknown): WorkerPool<NoInfer<P>> {
-  const options = checkNatsPool<T, R>(given as NatsPoolOptions<T, R>) as CheckedNatsPool<unknown, unknown>;
-  const { processResult, overflow } = options;
-  const sinkOptions = {
-    ...options,
-    ordered: false,
-    processResult: processResult && acknowledgeProcessed(processResult),
-  };
-  const refusal = () => abortedBy(options.signal);
-  const shared = new SharedMissionRun((consumer, inContext, started, ended) => {
-    const run = new NatsRun({
-      roll: newMembership(),
-      options,
-      me: nuid.next(),
-      source: (open) => (sink) => sourceFor(() => callInContext(inContext, open), overflow)(sink),
-      sink: (events) => makeSink({ wanted: 'values', consumer }, sinkOptions as never, inContext, events),
-      termination,
-      ended,
-    });
-    started(run);
-    run.start();
-    return { core: run, handle: { abandon: () => run.abandon() } };
-  }, refusal);
-  return new WorkerPool<P>(shared);
+export function natsPool(given: unknown): WorkerPool<unknown> {
+  const options = checkNatsPool(given as NatsPoolOptions<unknown, unknown>);
+  const start = options.journal ? unstoredRuns(options) : storedRuns(options);
+  return new WorkerPool(new SharedMissionRun(start, () => abortedBy(options.signal)));
 }
 
-/** Wraps `processResult` so that a result counts as taken once it was processed. */
-function acknowledgeProcessed(process: (result: unknown, task: unknown) => unknown) {
-  return (result: unknown, { task, taken }: Delivered): unknown => {
-    const processed = process(result, task);
-    if (!isThenable(processed)) {
-      taken();
-      return processed;
-    }
-    return Promise.resolve(processed).then((value) => {
-      taken();
-      return value;
-    });
+function storedRuns(options: CheckedRun): StartRun {
+  const open = sourceFor(options.scheduler, options.overflow);
+  return (consumer, inContext, started, ended) => {
+    const run = new DurableRun(options, connectorOf(options.connection));
+    const { core } = run;
+    started(core);
+    return { core, handle: run.start(open, { wanted: 'values', consumer, inContext, isMission: true, ended }) };
   };
 }
 
-function callInContext<V>(inContext: InContext, make: () => V): V {
-  let value: V | undefined;
-  inContext(() => {
-    value = make();
-  });
-  return value as V;
+/** Returns what starts runs that store nothing on the server. */
+function unstoredRuns(options: CheckedRun): StartRun {
+  const request = streamOf(options.scheduler, options);
+  return (consumer, inContext, started, ended) => {
+    const core = openRemotePool(options, connectorOf(options.connection));
+    started(core);
+    return { core, handle: core.feed(request({ wanted: 'values', consumer, inContext, isMission: true, ended })) };
+  };
 }

@@ -2,7 +2,18 @@ import type { OpenPoolOptions, PoolOptions, SolveOptions, WorkerPoolOptions } fr
 import type { Scheduler } from '../contract/scheduler.js';
 import { OptionError } from '../errors/error-classes.js';
 import { type CheckedWorker, checkWorker } from './check-worker.js';
-import { callable, checkAll, need, nonNegativeMs, or, type Rules, reading, text, whole } from './option-rules.js';
+import {
+  callable,
+  checkAll,
+  need,
+  nonNegativeMs,
+  or,
+  type Rule,
+  type Rules,
+  reading,
+  text,
+  whole,
+} from './option-rules.js';
 import { type CheckedPoolOptions, poolRules } from './pool-option-rules.js';
 import { routingRules } from './routing-option-rules.js';
 import {
@@ -120,17 +131,21 @@ export function checkWorkerPoolOptions<T, R>(
   allowedProtocols: readonly string[],
 ): CheckedWorkerPoolOptions<T, R> {
   const checked = checkAll<CheckedWorkerPoolOptions<T, R>>(options, {
-    scheduler: (given) => {
-      if (given !== undefined && given !== null) return given as Scheduler<T>;
-      throw new OptionError(
-        'scheduler',
-        given,
-        'scheduler is missing: give an iterable, an Observable, or a function that makes one',
-      );
-    },
+    scheduler: schedulerRule<T>(),
     worker: (given) => checkWorker<T, R>(given, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
   });
   return fitToWindows(checked, checkCombination(checked), options);
 }
+
+export const schedulerRule =
+  <T>(): Rule<Scheduler<T>> =>
+  (given, option) => {
+    if (given !== undefined && given !== null) return given as Scheduler<T>;
+    throw new OptionError(
+      option,
+      given,
+      'scheduler is missing: give an iterable, an Observable, or a function that makes one',
+    );
+  };

@@ -2,7 +2,7 @@ import type { Source } from '../contract/source.js';
 import type { QueueKind } from '../contract/task-queue.js';
 import type { ByteLimit } from '../dispatch/plan/model/look-ahead.js';
 
-const DEFAULT_BYTES = 64 * 2 ** 20;
+export const DEFAULT_BYTES: number = 64 * 2 ** 20;
 
 export interface ByteLimitOptions {
   /** The option of the pool; undefined for the default. */

@@ -6,7 +6,7 @@ import type { Quorum } from '../contract/quorum.js';
 import type { SolverOffer } from '../contract/solver.js';
 import type { QueueKind, Routing, TaskQueue } from '../contract/task-queue.js';
 import type { CrewEvents } from '../crew/crew.js';
-import { OptionError, PoolClosedError, RearguardError, type SpawnError } from '../errors/error-classes.js';
+import { OptionError, PoolClosedError, RearguardError } from '../errors/error-classes.js';
 import { abortedBy } from '../interop/abort-listeners.js';
 import { solverRefusal } from '../options/check-solver-name.js';
 import { cloneOption } from '../options/clone-option.js';
@@ -97,7 +97,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     this.callLimit = new CallLimit({
       maxQueue: config.maxQueue,
       running: config.capacity,
-      pending: () => this.calls.pending,
+      pending: () => this.calls.pending - dispatcher.state.addedSlots,
       later: config.later,
     });
     this.feeds = new Feeds({
@@ -126,7 +126,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
         queueMicrotask(() => this.logs$.complete());
       },
     });
-    crew.start();
+    crew.start?.();
     this.changed();
   }
 
@@ -140,7 +140,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   get size(): number {
-    return this.stages.membership.size;
+    return this.stages.crew.size ?? this.stages.membership.size;
   }
 
   idle(): Promise<void> {
@@ -163,7 +163,8 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const workers = membership.workerStatus();
     const rest = { closing, dropped: this.feeds.dropped, lostWorkers, failedReplacements, lingering, workers };
     const counts = statusOf(this.phase, dispatcher.state, (feed) => this.feeds.total(feed), rest);
-    return this.metrics.status(counts, countsBySolver(dispatcher.state, this.solverNames));
+    const status = this.metrics.status(counts, countsBySolver(dispatcher.state, this.solverNames));
+    return this.stages.crew.describe?.(status) ?? status;
   }
 
   measure(): () => void {
@@ -262,8 +263,10 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   offered(offer: SolverOffer | undefined): void {
     const window = this.stages.windows?.options;
     if ((offer === 'batch') !== (window !== undefined)) return this.failAll(windowMismatch(window));
-    if (this.solverNames) return;
-    this.solverNames = typeof offer === 'object' ? offer : [];
+    const known = this.solverNames;
+    // A host that joins later may have a newer worker file.
+    this.solverNames = [...new Set([...(known ?? []), ...(typeof offer === 'object' ? offer : [])])];
+    if (known) return;
     this.feeds.cancelRefused();
     for (const calls of this.calls.all) {
       const refused = this.refuseSolver(calls.solver);
@@ -277,7 +280,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   /** Cancels all tasks with the error, and refuses later ones with it. */
-  failAll(error: SpawnError | OptionError): void {
+  failAll(error: unknown): void {
     if (this.spawnFailure) return;
     this.spawnFailure = { error };
     this.phase = nextPhase(this.phase, 'fail');
@@ -289,7 +292,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
    * shutdown.
    */
   changed(): void {
-    this.stages.crew.keepProcessAlive(this.feeds.size > 0 || this.calls.pending > 0 || this.shutdown.hasBegun);
+    this.stages.crew.keepProcessAlive?.(this.feeds.size > 0 || this.calls.pending > 0 || this.shutdown.hasBegun);
     this.reportPhase();
     this.shutdown.update();
     this.callLimit.update(!takesTasks(this.phase));

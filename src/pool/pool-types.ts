@@ -8,6 +8,7 @@ import type { OpenSource } from '../contract/source.js';
 import type { KeyAndPriority, Task } from '../contract/task.js';
 import type { QueueKind } from '../contract/task-queue.js';
 import type { TransferList } from '../contract/transfer-list.js';
+import type { Crew } from '../crew/crew.js';
 import type { CheckedWindow } from '../options/window-option-rules.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, ResultSink, SinkEvents } from '../results/result-sink.js';
@@ -32,6 +33,8 @@ export interface FeedRequest {
   readonly inContext?: InContext | undefined;
   /** Returns the `key` and `priority` of each task; undefined if neither option is set. May throw. */
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
+  /** See `FeedConfig.adopt`. */
+  readonly adopt?: ((task: Task) => void) | undefined;
   readonly resultCapacity: number;
   /** Number of tasks that was announced for the scheduler. */
   readonly total?: number | undefined;
@@ -57,6 +60,19 @@ export interface FeedRequest {
   sink(events: SinkEvents): ResultSink;
   /** Called once, when nothing more will reach the sink. */
   ended(ending: Ending): void;
+}
+
+/** What a pool needs of its workers, wherever they are. The optional methods of `Crew` concern only this machine. */
+export interface PoolCrew
+  extends Pick<
+      Crew,
+      'isStopping' | 'isEmpty' | 'send' | 'revokeUnstarted' | 'broadcast' | 'profile' | 'stop' | 'terminate'
+    >,
+    Partial<Pick<Crew, 'start' | 'poll' | 'running' | 'setWantedWorkers' | 'terminateWorker' | 'keepProcessAlive'>> {
+  /** Number of workers on other machines. */
+  readonly size?: number;
+  /** Puts hosts in the place of workers. */
+  describe?(status: PoolStatus): PoolStatus;
 }
 
 /** Prepares streams and calls for a pool with windows. */

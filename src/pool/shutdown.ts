@@ -1,12 +1,11 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
 import type { Quorum } from '../contract/quorum.js';
-import type { Crew } from '../crew/crew.js';
 import { TeardownError } from '../errors/error-classes.js';
 import type { RunProgress, Verdict } from '../quorum/termination.js';
-import type { Ending } from './pool-types.js';
+import type { Ending, PoolCrew } from './pool-types.js';
 
 export interface ShutdownConfig {
-  readonly crew: Crew;
+  readonly crew: PoolCrew;
   readonly quorum$: Observable<Quorum>;
   termination(quorum$: Observable<Quorum>, accounts$: Observable<RunProgress>): Observable<Verdict>;
   accounts(): RunProgress;

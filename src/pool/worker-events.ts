@@ -1,7 +1,7 @@
 import type { MemberState } from '../contract/quorum.js';
 import type { SolverOffer } from '../contract/solver.js';
 import type { WorkerId } from '../contract/task.js';
-import type { Crew, CrewEvents } from '../crew/crew.js';
+import type { CrewEvents } from '../crew/crew.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import { describeThrown } from '../errors/describe-thrown.js';
@@ -11,11 +11,12 @@ import type { PoolMembership } from '../quorum/pool-members.js';
 import { decodeError } from '../wire/decode-registered-error.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
 import type { UpFrame } from '../wire/worker-frames.js';
+import type { PoolCrew } from './pool-types.js';
 import type { Shutdown } from './shutdown.js';
 
 /** The stages that are told of worker events. */
 export interface WorkerStages {
-  readonly crew: Crew;
+  readonly crew: PoolCrew;
   readonly dispatcher: Dispatcher;
   readonly membership: PoolMembership;
   readonly observers: ObserverHub;
@@ -95,13 +96,16 @@ export class WorkerEvents implements CrewEvents {
     dispatcher.apply({ type: 'worker-gone', worker: id });
   }
 
-  noWorkersLeft({ reason, cause }: Loss): void {
-    this.pool.failAll(new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause }));
+  noWorkersLeft(loss: Loss): void {
+    this.pool.failAll(noWorkersError(loss));
   }
 }
 
+export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
+  new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause });
+
 /** Builds the warning about a worker that was lost before it could replace another. */
-function replacementWarning(id: WorkerId, of: WorkerId | undefined, { reason, cause }: Loss): string {
+export function replacementWarning(id: WorkerId, of: WorkerId | undefined, { reason, cause }: Loss): string {
   const why = cause === undefined ? reason : `${reason} (${describeThrown(cause)})`;
   const old = of === undefined ? 'a worker that was to be recycled' : `worker ${of}, which was to be recycled`;
   return (

@@ -29,6 +29,11 @@ export class PoolMembership {
     return this.membership.join(`scheduler-${id}`, 'scheduler', state);
   }
 
+  /** Adds a host, which stands for all its workers. */
+  addHost(name: string): MemberHandle {
+    return this.membership.join(`host-${name}`, 'host', 'idle');
+  }
+
   workerJoined(id: WorkerId): void {
     this.workers.set(id, {
       member: this.membership.join(`worker-${id}`, 'worker', 'starting'),

@@ -48,10 +48,10 @@ class BoundSource implements Source {
 
 /** Opens a source in an async context, and makes all later calls to it in the same context. */
 export function sourceInContext(open: OpenSource<unknown>, inContext: InContext): OpenSource<unknown> {
-  return (sink, patience) => {
+  return (sink, patience, from) => {
     let source: Source | undefined;
     inContext(() => {
-      source = open(sink, patience);
+      source = open(sink, patience, from);
     });
     return new BoundSource(source as Source, inContext);
   };

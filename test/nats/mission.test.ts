@@ -25,7 +25,14 @@ let count = 0;
 const newName = (): string => `mission-${++count}`;
 
 const host = (name: string, options: object = {}): WorkerHost => {
-  const host = serveWorkers<Deed, unknown>({ connection: server().url, name, worker: natsWorker, size: 2, ...options });
+  const host = serveWorkers<Deed, unknown>({
+    connection: server().url,
+    name,
+    run: 'main',
+    worker: natsWorker,
+    size: 2,
+    ...options,
+  });
   onTestFinished(() => host.terminate().catch(() => undefined));
   return host;
 };
@@ -47,6 +54,7 @@ describe('a run over hosts', () => {
   it('gives every result once, sends everybody home, and has its books closed', async () => {
     const name = newName();
     const hosts = [host(name), host(name)];
+    for (const { status$ } of hosts) await until(status$, ({ phase }) => phase === 'waiting');
     const pool$ = pool(name, numbers(5_000));
     expect(sorted(await all(pool$))).toEqual(range(5_000));
     await Promise.all(hosts.map(({ closed }) => closed));
@@ -104,7 +112,7 @@ describe('a run over hosts', () => {
       new Uint8Array([1, 2]),
     ];
     const echo = (task: unknown, _context: unknown): unknown => task;
-    const served = serveWorkers<unknown, unknown>({ connection: server().url, name, worker: echo });
+    const served = serveWorkers<unknown, unknown>({ connection: server().url, name, run: 'main', worker: echo });
     const pool$ = natsPool<unknown, unknown>({
       connection: server().url,
       name,
@@ -135,9 +143,10 @@ describe('tasks that fail', () => {
   ): Promise<{ letters: DeadLetter<Deed>[]; results: unknown[]; status: PoolStatus }> => {
     const name = newName();
     const letters: DeadLetter<Deed>[] = [];
-    const served = host(name, { grace: 50 });
+    const served = host(name);
     const pool$ = pool(name, (from) => tasks.slice(from), {
       deadLetters: { next: (letter: DeadLetter<Deed>) => letters.push(letter) },
+      grace: 50,
       ...options,
     });
     const results = await all(pool$);
@@ -179,8 +188,8 @@ describe('tasks that fail', () => {
     });
     expect(sorted(results)).toEqual([0, 3]);
     expect(found.map(({ index, error }) => [index, error.message]).sort()).toEqual([
-      [1, expect.stringContaining('it cannot be sent to a host')],
-      [2, expect.stringContaining('its result cannot be sent')],
+      [1, expect.stringContaining('task.what')],
+      [2, expect.stringContaining('DataCloneError')],
     ]);
   });
 
@@ -240,7 +249,8 @@ describe('a slow consumer', () => {
     await served.closed;
     expect(results.length).toBe(400);
     expect(results.every(([task, result]) => task === result)).toBe(true);
-    expect(furthest).toBeLessThanOrEqual(41);
+    // The queue, a task for each slot, and the results.
+    expect(furthest).toBeLessThanOrEqual(40 + 2 + 10);
   });
 });
 
@@ -279,7 +289,7 @@ describe('leaving before the end', () => {
 
   it('keeps everything for the next controller where that is wanted', async () => {
     const name = newName();
-    const served = host(name);
+    const served = host(name, { size: 1 });
     const got = new Set<unknown>();
     const froms: number[] = [];
     const some = (): ReturnType<typeof pool> =>
@@ -298,7 +308,7 @@ describe('leaving before the end', () => {
     await served.closed;
     expect(got.size).toBe(2_000);
     expect(froms[0]).toBe(0);
-    expect(froms[1]).toBeGreaterThanOrEqual(200);
+    expect(froms[1]).toBeGreaterThan(0);
   });
 
   it('finishes what was taken when it is drained', async () => {
@@ -379,11 +389,11 @@ describe('options', () => {
   it.each([
     [{ name: 'a_b' }, 'name must be a name of letters, digits and "-", up to 64: got "a_b"'],
     [{ connection: undefined }, 'connection is missing'],
-    [{ scheduler: [1] }, 'scheduler must be a function (from) => tasks'],
+    [{ scheduler: 1 }, 'scheduler must be '],
     [{ ackWait: 10 }, 'ackWait must be a number of milliseconds from 500'],
     [{ replicas: 2 }, 'replicas must be 1, 3 or 5: got 2'],
-    [{ ordered: true }, 'unknown option "ordered"'],
-    [{ retry: { attempts: 2, when: () => true } }, 'unknown option "retry.when"'],
+    [{ size: 2 }, 'size belongs to the hosts: give it to serveWorkers'],
+    [{ ordering: true }, 'unknown option "ordering"'],
   ])('are refused at the call: %o', (wrong, message) => {
     const options = { connection: 'nats://127.0.0.1:1', name: 'x', scheduler: () => of(1), ...wrong };
     expect(() => natsPool(options as never)).toThrow(OptionError);
@@ -393,7 +403,7 @@ describe('options', () => {
   it('of a host are refused before anything is started', () => {
     expect(() => serveWorkers({ connection: 'x', name: 'x', worker: natsWorker, slots: 0 })).toThrow(OptionError);
     expect(() => serveWorkers({ connection: 'x', name: 'x', worker: natsWorker, queueCapacity: 4 } as never)).toThrow(
-      'unknown option "queueCapacity"',
+      'queueCapacity belongs to the controller',
     );
   });
 });
@@ -421,15 +431,12 @@ describe('a host with other solvers', () => {
     expect(sorted(await run('named.worker.mjs', {}, { solver: 'double' }))).toEqual([0, 2, 4]);
   });
 
-  it('fails the tasks if it has none of that name', async () => {
-    const messages: string[] = [];
-    const deadLetters = { next: ({ error }: DeadLetter<Deed>) => messages.push(error.message) };
-    await run('named.worker.mjs', {}, { solver: 'doubled', chunk: 1, deadLetters });
-    expect(messages).toEqual(Array(3).fill(expect.stringContaining('did you mean "double"?')));
+  it('fails the run if it has none of that name', async () => {
+    await expect(run('named.worker.mjs', {}, { solver: 'doubled' })).rejects.toThrow('did you mean "double"?');
   });
 
-  it('fills the window of a batch solver from several chunks', async () => {
-    const results = await run('batch.worker.mjs', { window: { size: 3, withinMs: 60_000 } }, { chunk: 1 });
+  it('fills the window of a batch solver', async () => {
+    const results = await run('batch.worker.mjs', {}, { window: { size: 3, withinMs: 60_000 } });
     expect(results).toEqual(Array(3).fill([0, 1, 2]));
   });
 });

@@ -1,7 +1,7 @@
 import { onAnswer } from './events/on-answer.js';
 import { cancelFeed, cancelTasks } from './events/on-cancel.js';
 import { cancelNotStarted, cancelWaiting } from './events/on-cancel-waiting.js';
-import { addRestored, addTasks, drainFeed, endSource, openFeed } from './events/on-feed-input.js';
+import { addRestored, addTasks, drainFeed, endSource, openFeed, resize } from './events/on-feed-input.js';
 import { onPartialResults } from './events/on-partial-results.js';
 import { onTasksReturned } from './events/on-tasks-returned.js';
 import { onTimeout } from './events/on-timeout.js';
@@ -156,7 +156,9 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
     case 'parts':
       return onPartialResults(state, event, commands);
     case 'taken-back':
-      return onTasksReturned(state, event);
+      return onTasksReturned(state, event, commands);
+    case 'resized':
+      return resize(state, event.by);
     case 'timed-out':
       return onTimeout(state, event, commands);
     case 'worker-ready': {

@@ -63,7 +63,7 @@ export function readArguments(
     host: text('host'),
     size: number('size'),
     concurrency: number('concurrency'),
-    window: windowOf(text('window')),
+    ...(text('window') && { window: windowOf(text('window')) }),
     slots: number('slots'),
     resourceLimits: heap === undefined ? undefined : { maxOldGenerationSizeMb: heap },
     isolation: oneOf('isolation', text('isolation'), ['thread', 'process']),

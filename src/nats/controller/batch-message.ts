@@ -1,24 +1,30 @@
 import type { Task, WorkerId } from '../../contract/task.js';
 import type { PlanState } from '../../dispatch/plan/model/plan-state.js';
+import { WorkerLostError } from '../../errors/error-classes.js';
 import { NO_KEY } from '../../queue/key-and-priority.js';
 import type { TasksFrame } from '../../wire/worker-frames.js';
 import type { BatchMessage } from '../protocol/messages.js';
 import type { JournalEntries } from './journal-port.js';
 
-/** Adds to a frame what its host must know. `hasLostHost`: the first task was on a host that went away. */
+/** Begins the reason of a loss if the whole host is gone. */
+export const LOST_WITH_HOST = 'was lost with its host, which ';
+
+const hasLostHost = ({ history = [] }: Task): boolean =>
+  history.some(({ error }) => error instanceof WorkerLostError && error.reason.startsWith(LOST_WITH_HOST));
+
+/** Adds to a frame what its host must know. */
 export function batchMessage(
   { feeds, windows }: Readonly<PlanState>,
   slot: WorkerId,
   frame: TasksFrame,
   tasks: readonly Task[],
   entries: JournalEntries | undefined,
-  hasLostHost: boolean,
 ): BatchMessage {
   const first = tasks[0] as Task;
   const maxAttempts = feeds.get(first.feed)?.maxAttempts ?? 1;
   const skips = entries?.given?.map((given, at) => given + (frame.skips?.[at] ?? 0));
   // Its last attempt must not be lost because of another task, nor take one with it.
-  const needsHost = hasLostHost && first.losses >= maxAttempts - 1;
+  const needsHost = first.losses >= maxAttempts - 1 && hasLostHost(first);
   return {
     type: 'batch',
     slot,

@@ -109,7 +109,10 @@ export class HostRegistry {
     const { broker, pool } = this.config;
     // Tasks that are kept for the next controller must go on.
     if (this.farewell) return;
-    broker.publish(oneHost(pool, parseSessionId(session).hostId), writeNotice<ControllerNotice>({ type: 'expired', session }));
+    broker.publish(
+      oneHost(pool, parseSessionId(session).hostId),
+      writeNotice<ControllerNotice>({ type: 'expired', session }),
+    );
   }
 
   private noticed(notice: HostNotice): void {

@@ -14,7 +14,7 @@ export interface JournalEntries {
 /** The journal of a stored run, as the crew sees it. */
 export interface JournalPort {
   /** Whether hosts finish their tasks for the next controller if this one ends early. */
-  readonly keepsTasks: boolean;
+  keepsTasks(): boolean;
   /** Calls `admitted` when the host is on record, so that the next controller will ask it what it holds. */
   admit(hostId: string, inherited: readonly TaskName[], admitted: () => void): void;
   hostGone(hostId: string): void;

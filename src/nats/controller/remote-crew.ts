@@ -51,6 +51,7 @@ export class RemoteCrew implements PoolCrew {
   private lastLost = '';
   private isInHaste = false;
   private isParting = false;
+  private isClosing = false;
 
   constructor(options: CheckedController, connector: Connector, leader: CrewLeader) {
     const { clock } = connector;
@@ -59,7 +60,7 @@ export class RemoteCrew implements PoolCrew {
     this.leader = leader;
     this.id = connector.uniqueId();
     this.meter = new ThroughputMeter(clock.now(), 1);
-    this.engine = assemblePool(options, clock, () => this, { canSeeRunning: true, isRemote: true });
+    this.engine = assemblePool(options, clock, () => this);
     this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now());
     this.disconnect = connector.connect({
       role: 'controller',
@@ -105,10 +106,11 @@ export class RemoteCrew implements PoolCrew {
   }
 
   /** Closes the connection, which lets the pool end. */
-  close(closed?: () => void): void {
+  close(): void {
+    if (this.isClosing) return;
+    this.isClosing = true;
     this.disconnect(() => {
       this.isEmpty = true;
-      closed?.();
       this.engine.changed();
     });
   }
@@ -119,7 +121,14 @@ export class RemoteCrew implements PoolCrew {
   }
 
   describe(status: PoolStatus): PoolStatus {
-    const hosts = [...this.shown].map(({ number: id, name, state, tasks, busyMs, details: host }) => ({ id, name, state, tasks, busyMs, host }));
+    const hosts = [...this.shown].map(({ number: id, name, state, tasks, busyMs, details: host }) => ({
+      id,
+      name,
+      state,
+      tasks,
+      busyMs,
+      host,
+    }));
     const { workers, utilization } = this.meter.read({ ...status, workers: hosts }, this.connector.clock.now());
     const { lostWorkers, leader } = this;
     return withText({ ...status, workers, utilization, lostWorkers, ...leader.journal?.describe(status) });
@@ -141,7 +150,9 @@ export class RemoteCrew implements PoolCrew {
   }
 
   profile(): never {
-    throw new RearguardError('workers on other machines cannot be profiled from here: start their host with --cpu-prof');
+    throw new RearguardError(
+      'workers on other machines cannot be profiled from here: start their host with --cpu-prof',
+    );
   }
 
   stop(): void {

@@ -7,7 +7,7 @@ import type { PoolEngine } from '../../pool/pool-engine.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
 import type { DownFrame, TasksFrame } from '../../wire/worker-frames.js';
 import type { Answer, SlotLost } from '../protocol/messages.js';
-import { batchMessage } from './batch-message.js';
+import { batchMessage, LOST_WITH_HOST } from './batch-message.js';
 import type { JournalPort } from './journal-port.js';
 import type { RemoteHost } from './remote-host.js';
 import { SlotPlacement } from './slot-placement.js';
@@ -40,7 +40,7 @@ export class RemoteSlots {
       for (let made = 0; made < count; made++) {
         const worker = placement.add(host);
         this.engine.stages.observers.workerReady(worker);
-        dispatcher.apply({ type: 'worker-ready', worker });
+        dispatcher.apply({ type: 'worker-ready', worker, labels: host.details.labels });
       }
     });
   }
@@ -58,7 +58,7 @@ export class RemoteSlots {
     const channel = this.placement.hostOf(slot)?.channel;
     const { workers, totals, stopTimeout } = this.dispatcher.state;
     if (frame.type === 'credit' || frame.type === 'return') channel?.send({ ...frame, slot });
-    if (frame.type !== 'abort' || (this.journal?.keepsTasks && totals.unsettled === 0)) return;
+    if (frame.type !== 'abort' || (this.journal?.keepsTasks() && totals.unsettled === 0)) return;
     const graceMs = workers.get(slot)?.abandoned.get(frame.leases[0] as LeaseId)?.graceMs ?? stopTimeout;
     try {
       channel?.send({ ...frame, slot, graceMs });
@@ -72,7 +72,7 @@ export class RemoteSlots {
     // The answer to a request for tasks may come after an idle slot has moved to another host.
     if (!this.placement.hostOf(slot)) return;
     this.speaker = host.name;
-    if (answer.type === 'timed-out') this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs);
+    if (answer.type === 'timed-out') this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now());
     else if (answer.type === 'frame') {
       const { frame } = answer;
       if (frame.type === 'returned') this.count(slot, -frame.leases.length);
@@ -100,7 +100,13 @@ export class RemoteSlots {
 
   /** Removes the slots of a host that was lost for this reason, or has left in order. */
   hostGone(host: RemoteHost, reason: string | undefined): void {
-    const loss = { reason: `${LOST_WITH_HOST}${reason}`, exitCode: undefined, cause: undefined, atStart: false, forced: false };
+    const loss = {
+      reason: `${LOST_WITH_HOST}${reason}`,
+      exitCode: undefined,
+      cause: undefined,
+      atStart: false,
+      forced: false,
+    };
     this.remove(host, host.slots, reason === undefined ? undefined : loss, (slot) => this.blame(slot));
   }
 
@@ -152,8 +158,8 @@ export class RemoteSlots {
     if (!ledger || !host) return;
     const from = frame.first - ledger.firstOpenLease;
     const tasks = ledger.openLeases.slice(from, from + frame.values.length) as Task[];
-    const entries = tasks.includes(ABANDONED as never) ? undefined : this.journal?.leasing(tasks);
-    if (entries?.waitMs || tasks.includes(ABANDONED as never)) {
+    const entries = this.journal?.leasing(tasks);
+    if (entries?.waitMs) {
       const leases = tasks.map((_, at) => frame.first + at);
       return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries?.waitMs });
     }

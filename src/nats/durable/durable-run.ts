@@ -1,7 +1,6 @@
 import { type Destination, streamFrom } from '../../compose/feed-request.js';
 import type { Broker, Connector } from '../../contract/broker.js';
 import type { OpenSource, SourceSink } from '../../contract/source.js';
-import { describeThrown } from '../../errors/describe-thrown.js';
 import { OptionError } from '../../errors/error-classes.js';
 import { DEFAULT_BYTES } from '../../pool/byte-limit.js';
 import type { RunCore } from '../../pool/mission-run.js';
@@ -9,7 +8,6 @@ import type { Ending, FeedHandle } from '../../pool/pool-types.js';
 import { makeSink } from '../../results/make-sink.js';
 import type { SinkEvents } from '../../results/result-sink.js';
 import type { MakeSink } from '../../results/stream-journal.js';
-import { encodeError } from '../../wire/decode-registered-error.js';
 import type { JournalPort } from '../controller/journal-port.js';
 import { RemoteCrew } from '../controller/remote-crew.js';
 import { ConnectionError, ReplacedError, RunDeletedError } from '../nats-errors.js';
@@ -40,6 +38,7 @@ export class DurableRun {
   private fault: Ending;
   /** Set once the run is ending here: cuts that short. */
   private hurry: (() => void) | undefined;
+  private endWhenWon: (() => void) | undefined;
 
   constructor(options: CheckedRun, connector: Connector) {
     this.options = options;
@@ -148,7 +147,10 @@ export class DurableRun {
   private get isKept(): boolean {
     const error = this.fault?.error;
     if (error instanceof RunDeletedError) return false;
-    return this.options.whenLeft === 'keep' || [ReplacedError, ConnectionError, OptionError].some((kind) => error instanceof kind);
+    return (
+      this.options.whenLeft === 'keep' ||
+      [ReplacedError, ConnectionError, OptionError].some((kind) => error instanceof kind)
+    );
   }
 
   private connected(broker: Broker): void {
@@ -165,7 +167,8 @@ export class DurableRun {
       completed: () => source.stop(() => sink.end()),
       won: (lead) => {
         this.leading = { lead, leader: new RunLeader({ store, lead, crew, journal, source, budget }) };
-        if (lead.record.epoch > 1 && !isRepeatable(this.options)) this.fail(cannotResume(this.options));
+        if (this.endWhenWon) this.endWhenWon();
+        else if (lead.record.epoch > 1 && !isRepeatable(this.options)) this.fail(cannotResume(this.options));
       },
     });
   }
@@ -178,13 +181,17 @@ export class DurableRun {
 
   private end(ending: Ending): void {
     const { crew, store, leading, fault } = this;
-    this.hurry = () => undefined;
-    this.election?.stop();
     const close = (): void => {
       store?.timers.stop();
       crew.close();
     };
-    if (!store || !leading) return close();
+    this.hurry = close;
+    if (!store || (!leading && (fault || !this.election))) return close();
+    if (!leading) {
+      this.endWhenWon = () => this.end(ending);
+      store.timers.after(this.options.leaseTimeout, close);
+      return this.election?.withdraw(close);
+    }
     this.hurry = endRun({ store, crew, ...leading, ending, fault, isKept: ending !== undefined && this.isKept }, close);
   }
 }

@@ -38,7 +38,9 @@ export function endRun({ store, crew, leader, lead, ending, fault, isKept }: Run
   const stored = finish('server');
   const deleteWhenRead = (pauses: number): void => {
     if (pauses === 0 || leader.lease.standbys.size === 0) return store.delete(lead.info.created, stored);
-    store.info(store.state, (info) => store.timers.after(PAUSE_MS, () => deleteWhenRead(info?.readers ? pauses - 1 : 0)));
+    store.info(store.state, (info) =>
+      store.timers.after(PAUSE_MS, () => deleteWhenRead(info?.readers ? pauses - 1 : 0)),
+    );
   };
   store.timers.after(CLEAN_UP_MS, stored);
   if (error instanceof ReplacedError || error instanceof ConnectionError) {

@@ -79,7 +79,13 @@ export class InheritedAnswers {
   }
 
   /** Returns the attempts of a task if it has failed for good. */
-  private judge(name: TaskName, value: unknown, found: Found | undefined, options: CheckedRun, timeOfDay: number): FailedAttempt[] | undefined {
+  private judge(
+    name: TaskName,
+    value: unknown,
+    found: Found | undefined,
+    options: CheckedRun,
+    timeOfDay: number,
+  ): FailedAttempt[] | undefined {
     const { ledger } = this;
     const { attempts = 0, losses = 0, history: stored, given = 0, begun = 0 } = ledger.notes.get(name) ?? {};
     const history = stored ? [...decodeFailure({ ...stored, task: value })] : [];
@@ -104,7 +110,12 @@ export class InheritedAnswers {
     if (begun <= task.attempts && !isSpent) return undefined;
     const attempt = task.attempts + 1;
     const reason = 'was lost with its controller';
-    const error = new WorkerLostError(`an attempt of task ${task.index} ${reason}, and the task may not run again`, value, attempt, { reason, exitCode: undefined });
+    const error = new WorkerLostError(
+      `an attempt of task ${task.index} ${reason}, and the task may not run again`,
+      value,
+      attempt,
+      { reason, exitCode: undefined },
+    );
     return [...history, { attempt, error, workerId: 0, ranMs: 0 }];
   }
 

@@ -42,6 +42,7 @@ export class LeaderElection {
   private silentMs = 0;
   private claimedAt: number | undefined;
   private isOver = false;
+  private withdrawn: (() => void) | undefined;
   private unfollow: (() => void) | undefined;
 
   constructor(store: RunStore, id: string, events: ElectionEvents) {
@@ -54,13 +55,25 @@ export class LeaderElection {
     });
   }
 
-  stop(): void {
+  /** Gives up. A stream that was just created for a new run must not stay behind, so that claim goes on, and `won` may follow. */
+  withdraw(done: () => void): void {
+    this.withdrawn = done;
+    if (this.isOver || this.unfollow) this.leave();
+  }
+
+  private leave(): void {
+    this.stop();
+    this.withdrawn?.();
+  }
+
+  private stop(): void {
     this.isOver = true;
     this.unfollow?.();
   }
 
   private poll(ms: number): void {
     const { store } = this;
+    if (this.withdrawn) return this.leave();
     this.unfollow ??= store.state.follow(1, (sequence, bytes) => this.receive(sequence, bytes));
     store.timers.after(ms, () => {
       this.silentMs += ms;
@@ -75,7 +88,11 @@ export class LeaderElection {
     if (!info || info.created !== this.found?.created) {
       this.stop();
       if (!record?.standbys.includes(this.id)) return events.cleared();
-      return store.failed(new RunEndedError(`the run that this controller waited for is gone, and it is unknown how it ended: ${store.state.name} was deleted`));
+      return store.failed(
+        new RunEndedError(
+          `the run that this controller waited for is gone, and it is unknown how it ended: ${store.state.name} was deleted`,
+        ),
+      );
     }
     const isEmpty = info.first === 0 || info.first > info.last;
     const isRead = isEmpty || this.read >= info.last;
@@ -97,7 +114,7 @@ export class LeaderElection {
     const record = { runId, epoch: epoch + 1, leaseMs: store.options.leaseTimeout, standbys: others };
     const [packet] = recordPackets(record, id, info.last, store.broker.maxMessageBytes);
     this.claimedAt ??= store.connector.clock.now();
-    store.state.append(packet as Uint8Array, info.last, (fault, sequence) => {
+    store.state.append(packet as Uint8Array, info.last, (...[fault, sequence]) => {
       if (this.isOver) return;
       if (!fault) this.win(record, sequence);
       else if (fault.kind === 'full' || fault.kind === 'refused') store.fail(store.state, fault);

@@ -13,11 +13,14 @@ const LAG_MS = 30_000;
 export class LeaderLease {
   readonly standbys: Set<string>;
   isStorageFull = false;
+  isDeleted = false;
   private readonly store: RunStore;
   private readonly id: string;
   private readonly lead: Lead;
   private last: number;
   private renewedAt: number;
+  /** Until when this controller has been awake and connected without a break since then. */
+  private awakeUntil: number;
   private purgedBefore = 0;
   private bytesSincePurge = Number.POSITIVE_INFINITY;
   private behindSince: number | undefined;
@@ -28,12 +31,22 @@ export class LeaderLease {
     this.lead = lead;
     this.last = lead.info.last;
     this.renewedAt = lead.claimedAt;
+    this.awakeUntil = lead.claimedAt;
     this.standbys = new Set(lead.record.standbys);
   }
 
   /** Whether no other controller can have taken the lead. False after a long silence, as that of a suspended process. */
   get isCertain(): boolean {
     return this.now - this.renewedAt < this.store.options.leaseTimeout;
+  }
+
+  /** Call this several times within a lease. */
+  ticked(): void {
+    if (this.wasAwake && this.store.broker.isConnected) this.awakeUntil = this.now;
+  }
+
+  private get wasAwake(): boolean {
+    return this.now - Math.max(this.renewedAt, this.awakeUntil) < this.store.options.leaseTimeout;
   }
 
   /** Stores a record. If that cannot be done, the store is told why and `done` is not called. */
@@ -68,24 +81,29 @@ export class LeaderLease {
         this.isStorageFull = fault?.kind === 'full';
         if (!fault) stored();
         else if (fault.kind === 'refused') store.fail(store.state, fault);
-        else this.verify(isCertain, stored, () => store.timers.after(RETRY_MS, attempt));
+        else this.verify(stored, () => store.timers.after(RETRY_MS, attempt));
       });
     if (isCertain) attempt();
-    else this.verify(false, stored, attempt);
+    else this.verify(stored, attempt);
   }
 
   /** Finds out what follows the last message that is known to be stored: one whose reply was lost, nothing, or another leader. */
-  private verify(wasCertain: boolean, stored: () => void, missing: () => void): void {
+  private verify(stored: () => void, missing: () => void): void {
     const { store } = this;
     const replaced = (): void =>
       store.failed(new ReplacedError('another controller has taken this run over: this one was silent for too long'));
     store.info(store.state, (info) => {
-      if (info?.created !== this.lead.info.created)
-        return wasCertain && !this.hasStoodStill ? store.deleted(store.state) : replaced();
+      if (info?.created !== this.lead.info.created) {
+        // While this controller was away, another one may have finished the run.
+        this.isDeleted = this.wasAwake;
+        return this.isDeleted ? store.deleted(store.state) : replaced();
+      }
       if (info.last > this.last + 1) return replaced();
       if (info.last < this.last) this.behindSince ??= this.now;
       if (this.now - (this.behindSince ?? this.now) > LAG_MS)
-        return store.failed(new ConnectionError(`the server has lost messages of ${store.state.name} that it had confirmed`));
+        return store.failed(
+          new ConnectionError(`the server has lost messages of ${store.state.name} that it had confirmed`),
+        );
       if (info.last <= this.last) return missing();
       let isAnswered = false;
       const answer = (then: () => void): void => {
@@ -94,7 +112,9 @@ export class LeaderLease {
         unfollow();
         then();
       };
-      const unfollow = store.state.follow(info.last, (_, bytes) => answer(readPacket(bytes)?.session === this.id ? stored : replaced));
+      const unfollow = store.state.follow(info.last, (_, bytes) =>
+        answer(readPacket(bytes)?.session === this.id ? stored : replaced),
+      );
       store.timers.after(store.options.leaseTimeout, () => answer(missing));
     });
   }

@@ -73,7 +73,12 @@ export class ReceiptSink implements ResultSink {
     this.journal.born(parent, tasks);
   }
 
-  deliver(worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], times: readonly number[] | number): number {
+  deliver(
+    worker: WorkerId,
+    tasks: readonly Task[],
+    values: readonly unknown[],
+    times: readonly number[] | number,
+  ): number {
     const receipts = tasks.map((task, at) => {
       // An earlier attempt may have given several results.
       const of = this.several.size > 0 ? this.several.get(task) : undefined;
@@ -87,7 +92,11 @@ export class ReceiptSink implements ResultSink {
   parts(worker: WorkerId, task: Task, values: readonly unknown[]): number {
     const of = this.several.get(task) ?? { receipts: [], end: undefined };
     this.several.set(task, of);
-    return this.inner.parts(worker, task, values.map((value) => this.receipt(task, value, of)));
+    return this.inner.parts(
+      worker,
+      task,
+      values.map((value) => this.receipt(task, value, of)),
+    );
   }
 
   discard(task: Task, count: number): void {

@@ -201,7 +201,8 @@ export class ResumingSource implements Source {
     for (;;) {
       const name = children.peek();
       const child = name === undefined ? undefined : ledger.notes.get(name)?.child;
-      const upcoming = (line.peek()?.[0] as number | undefined) ?? (this.ending ? Number.POSITIVE_INFINITY : this.number);
+      const upcoming =
+        (line.peek()?.[0] as number | undefined) ?? (this.ending ? Number.POSITIVE_INFINITY : this.number);
       const isChild = child !== undefined && child.after <= upcoming;
       const next = isChild ? ([name as string, child.value] as const) : line.peek();
       if (!next || (this.config.isOrdered && running.has(next[0]))) return undefined;

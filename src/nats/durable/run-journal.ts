@@ -3,6 +3,7 @@ import type { PoolStatus } from '../../contract/pool-status.js';
 import type { Restored } from '../../contract/source.js';
 import type { Task } from '../../contract/task.js';
 import { decodeFailure, encodeFailure } from '../../journal/failure-codec.js';
+import { eta } from '../../pool/status/throughput.js';
 import type { JournalEntries } from '../controller/journal-port.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import { type Answer, itemAt, type TaskName } from '../protocol/messages.js';
@@ -97,7 +98,12 @@ export class RunJournal implements ReceiptEvents {
     const { attempts, losses, history = [] } = task;
     const last = history.at(-1);
     const dueAt = this.config.timeOfDay() + waitMs;
-    this.ledger.note(this.nameOf(task), { attempts, losses, dueAt, history: last && encodeFailure(undefined, last, history) });
+    this.ledger.note(this.nameOf(task), {
+      attempts,
+      losses,
+      dueAt,
+      history: last && encodeFailure(undefined, last, history),
+    });
     this.config.changed();
   }
 

@@ -57,7 +57,8 @@ export class RunLeader {
     this.lease = new LeaderLease(store, crew.id, lead);
     this.checkpointSoon = timers.throttled(CHECKPOINT_MS, () => this.checkpoint());
     journal.resume(lead.ledger);
-    this.takeover = lead.record.epoch > 1 ? new Takeover(options, journal, source, () => connector.timeOfDay()) : undefined;
+    this.takeover =
+      lead.record.epoch > 1 ? new Takeover(options, journal, source, () => connector.timeOfDay()) : undefined;
     const standby = (id: string): void => {
       if (this.lastNews) return;
       this.lease.standbys.add(id);

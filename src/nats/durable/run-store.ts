@@ -39,7 +39,7 @@ export class RunStore {
     // The state comes first, and must leave room for the results.
     const shrink = stream === this.state ? 8 : 4;
     const attempt = (maxBytes: number): void =>
-      stream.create({ replicas, maxBytes: Math.max(MIN_STREAM_BYTES, Math.floor(maxBytes)) }, (fault, info) => {
+      stream.create({ replicas, maxBytes: Math.max(MIN_STREAM_BYTES, Math.floor(maxBytes)) }, (...[fault, info]) => {
         if (!fault) done(info);
         else if (fault.kind === 'full' && maxBytes > MIN_STREAM_BYTES) attempt(maxBytes / shrink);
         else if (fault.kind === 'full' || fault.kind === 'refused' || clock.now() > until) this.fail(stream, fault);
@@ -74,7 +74,7 @@ export class RunStore {
   }
 
   private orAgain<V>(stream: BrokerStream, done: (value: V | undefined) => void, again: () => void): Reply<V> {
-    return (fault, value) => {
+    return (...[fault, value]) => {
       if (!fault || fault.kind === 'missing') done(value);
       else if (fault.kind === 'refused') this.fail(stream, fault);
       else this.timers.after(RETRY_MS, again);

@@ -4,6 +4,7 @@ import type { CheckedRun } from '../options/check-nats-options.js';
 import { decode } from '../protocol/codec.js';
 import { type Answer, itemAt, type TaskName, type UpMessage } from '../protocol/messages.js';
 import { type Packet, Reassembler } from '../protocol/packet.js';
+import { parseSessionId } from '../protocol/subjects.js';
 import { InheritedAnswers } from './inherited-answers.js';
 import type { ResumingSource, Resumption } from './resuming-source.js';
 import type { RunJournal } from './run-journal.js';

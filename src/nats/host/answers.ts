@@ -1,7 +1,7 @@
 import type { LeaseId } from '../../contract/task.js';
 import { cloneError } from '../../wire/clone-error.js';
 import { encodeError } from '../../wire/decode-registered-error.js';
-import type { OutcomesFrame, UpFrame } from '../../wire/worker-frames.js';
+import type { OutcomesFrame, ProgressFrame, UpFrame } from '../../wire/worker-frames.js';
 import { type About, itemAt } from '../protocol/messages.js';
 import { type Batch, batchOfLease, type HostWorker } from './host-model.js';
 
@@ -67,6 +67,15 @@ export function sendOutcomes(span: Span, whole: OutcomesFrame): void {
   } catch (error) {
     if (count === 1) return sendFailure(batch, position, cloneError('result', frame.values[0], error), frame.ranMs);
     for (let i = 0; i < count; i++) sendOutcomes({ batch, position: position + i, at: at + i, count: 1 }, whole);
+  }
+}
+
+export function sendProgress(worker: HostWorker, frame: ProgressFrame): void {
+  const batch = batchOfLease(worker, frame.lease);
+  try {
+    if (batch) sendFrame(batch, { ...frame, lease: batch.message.frame.first + frame.lease - batch.first });
+  } catch {
+    // A report that cannot travel is no reason to fail its task.
   }
 }
 

@@ -126,3 +126,8 @@ export function stalledSince({ started }: Slot): number {
   }
   return since;
 }
+
+export function timeoutAt({ message: { timeouts } }: Batch, position: number): number | undefined {
+  const ms = timeouts?.each?.[position] ?? timeouts?.shortest;
+  return Number.isFinite(ms) ? ms : undefined;
+}

@@ -86,7 +86,13 @@ export class HostSession implements Tenant {
     });
     const inherited = [...(predecessor?.active ?? [])];
     const { offer, relay } = host.crew;
-    this.send({ type: 'joined', name: host.name, details: host.details(), offer, inherited: inherited.flatMap(namesOf) });
+    this.send({
+      type: 'joined',
+      name: host.name,
+      details: host.details(),
+      offer,
+      inherited: inherited.flatMap(namesOf),
+    });
     for (const slot of inherited) {
       slot.id = INHERITED;
       relay.scheduler.move(slot, this);

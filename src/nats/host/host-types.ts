@@ -1,35 +1,34 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Observable } from 'rxjs';
 import type { LogLine } from '../../contract/log-line.js';
+import type { HostDetails } from '../../contract/pool-status.js';
 import type { Quorum } from '../../contract/quorum.js';
 
-/** Phase of a host. It only moves forward: `connecting`, `waiting` (the run does not exist yet), `serving`, `leaving` (takes nothing new), `stopped` or `failed`. */
+/** Phase of a host: `connecting` (also until its first worker is ready), then `waiting` (for a controller) and `serving` in turns, then `leaving` (takes nothing new), and `stopped` or `failed`. */
 export type HostPhase = 'connecting' | 'waiting' | 'serving' | 'leaving' | 'stopped' | 'failed';
 
 /** State and counters of a host at one moment. */
-export interface HostStatus {
+export interface HostStatus extends HostDetails {
   readonly phase: HostPhase;
-  /** Name of the host in the status of the run. */
+  /** Name of the host in the status of its controllers. */
   readonly host: string;
-  /** Number of tasks that it holds at a time: the option `slots`, by default the maximum number of workers times `concurrency`. */
-  readonly slots: number;
-  /** Tasks that run or wait for a worker. */
-  readonly held: number;
-  /** Tasks whose outcome was stored by this host. */
+  /** Number of controllers that it serves now. */
+  readonly controllers: number;
+  /** Attempts that its workers have ended. */
   readonly done: number;
-  /** Number of these tasks that failed. */
+  /** Number of these attempts that failed. */
   readonly failed: number;
-  /** Tasks whose outcome was discarded, because another host had stored one before. */
-  readonly duplicates: number;
+  /** Tasks that came to it after an earlier attempt, here or elsewhere, had failed or was lost. */
+  readonly redelivered: number;
   /** Milliseconds that its workers have spent running tasks. */
   readonly busyMs: number;
   /** Workers that exited unexpectedly or had to be terminated by force. */
   readonly lostWorkers: number;
 }
 
-/** A crew on this machine that serves a run. Created by `serveWorkers`. */
+/** A crew on this machine that serves the controllers of a pool. Created by `serveWorkers`. */
 export interface WorkerHost extends AsyncDisposable {
-  /** Name of the host in the status of the run. */
+  /** Name of the host in the status of its controllers. */
   readonly host: string;
   /** Emits the latest status on subscription, then updates while it changes: at most ten per second, and changes of phase at once. Never completes. */
   readonly status$: Observable<HostStatus>;
@@ -38,8 +37,8 @@ export interface WorkerHost extends AsyncDisposable {
   /** Emits each line that its workers print, with the option `logs: 'capture'`, like `Pool.logs$`. Completes when the workers have ended. */
   readonly logs$: Observable<LogLine>;
   /**
-   * Resolves when the host has left, because the run is over or because `close` or `terminate` was called. Every thread has ended then, and the connection is closed if it was opened here.
-   * Rejects with `ConnectionError`, `SpawnError` or `TeardownError`.
+   * Resolves when the host has left, because `close` or `terminate` was called, or the run that its option `run` names is over. Every thread has ended then, and the connection is closed if it was opened here.
+   * Rejects with `ConnectionError`, `RunDeletedError`, `SpawnError` or `TeardownError`.
    */
   readonly closed: Promise<void>;
   /** Leaves in order: takes no new tasks, gives back those that have not started, finishes the others and stores their results, and lets the workers tear down. Returns the same promise as `closed`. */

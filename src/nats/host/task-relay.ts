@@ -11,8 +11,26 @@ import type { ToTable } from '../../wire/record-table.js';
 import { type RunningLease, tagOf } from '../../wire/shared-lease-state.js';
 import type { EncodedError, OutcomesFrame, PartsRun, UpFrame } from '../../wire/worker-frames.js';
 import { INHERITED, itemAt } from '../protocol/messages.js';
-import { aboutOf, resultsOf, type Span, sendFailure, sendFrame, sendOutcomes, spansOf } from './answers.js';
-import { type Batch, batchesOf, batchOfLease, emitterAt, type HostWorker, openPositions, type Slot } from './host-model.js';
+import {
+  aboutOf,
+  resultsOf,
+  type Span,
+  sendFailure,
+  sendFrame,
+  sendOutcomes,
+  sendProgress,
+  spansOf,
+} from './answers.js';
+import {
+  type Batch,
+  batchesOf,
+  batchOfLease,
+  emitterAt,
+  type HostWorker,
+  openPositions,
+  type Slot,
+  timeoutAt,
+} from './host-model.js';
 import { SlotScheduler } from './slot-scheduler.js';
 import { timeLimits } from './time-limits.js';
 
@@ -36,7 +54,11 @@ export class TaskRelay {
     this.config = config;
     const now = (): number => config.clock.now();
     this.scheduler = new SlotScheduler({ ...config, now, start: (batch, worker) => this.start(batch, worker) });
-    this.limits = timeLimits({ ...config, workers: this.scheduler.workers, expired: (...what) => this.expired(...what) });
+    this.limits = timeLimits({
+      ...config,
+      workers: this.scheduler.workers,
+      expired: (...what) => this.expired(...what),
+    });
   }
 
   /** Takes a frame of a worker. */
@@ -44,13 +66,16 @@ export class TaskRelay {
     worker.lastAnswerAt = this.config.clock.now();
     if (frame.type === 'outcomes') this.answered(worker, frame);
     else if (frame.type === 'returned') this.returned(worker, frame.leases);
+    else if (frame.type === 'progress') sendProgress(worker, frame);
     else if (frame.type === 'parts') for (const run of frame.runs) this.emitted(worker, run);
   }
 
   /** Aborts tasks by the leases of the controller. A batch that no worker has goes back as a whole. */
   abort(slot: Slot, leases: readonly LeaseId[], reason: EncodedError, graceMs: number): void {
     for (const batch of batchesOf(slot)) {
-      const positions = leases.map((lease) => lease - batch.message.frame.first).filter((at) => batch.settled[at] === 0);
+      const positions = leases
+        .map((lease) => lease - batch.message.frame.first)
+        .filter((at) => batch.settled[at] === 0);
       if (positions.length === 0) continue;
       if (slot.started.has(batch)) this.abortStarted(batch, positions, reason, graceMs);
       else this.giveBack(wholeOf(batch));
@@ -103,7 +128,7 @@ export class TaskRelay {
 
   private start(batch: Batch, worker: HostWorker): void {
     const { crew, clock, toTable, hasWindows } = this.config;
-    const { frame, timeout } = batch.message;
+    const { frame, timeouts } = batch.message;
     const size = batch.open;
     const count = hasWindows() ? size : Math.min(size, worker.remainingTasks);
     const values = count < size ? frame.values.slice(0, count) : frame.values;
@@ -116,7 +141,7 @@ export class TaskRelay {
     crew.send(worker.id, { ...frame, first, values, table: hasWindows() ? undefined : toTable?.(values) });
     for (const [at, { allowed }] of batch.emitting ?? [])
       crew.send(worker.id, { type: 'credit', lease: first + at, until: allowed });
-    if (timeout !== undefined) this.limits.arm(batch.startedAt + timeout);
+    if (timeouts) this.limits.arm(batch.startedAt + timeouts.shortest);
     if (count < size) this.giveBack({ batch, position: count, at: 0, count: size - count });
   }
 
@@ -149,7 +174,12 @@ export class TaskRelay {
   }
 
   private returned(worker: HostWorker, leases: LeaseId[]): Span[] {
-    const spans = spansOf(worker, leases.toSorted((a, b) => a - b), leases.length, true);
+    const spans = spansOf(
+      worker,
+      leases.toSorted((a, b) => a - b),
+      leases.length,
+      true,
+    );
     worker.remainingTasks += leases.length;
     for (const span of spans) this.giveBack(span);
     return spans;
@@ -165,8 +195,9 @@ export class TaskRelay {
   private expired(worker: HostWorker, lease: LeaseId, ranMs: number): void {
     const batch = batchOfLease(worker, lease) as Batch;
     const { slot, message } = batch;
-    const { frame, timeout = 0 } = message;
+    const { frame } = message;
     const at = lease - batch.first;
+    const timeout = timeoutAt(batch, at) ?? 0;
     const about = this.config.hasWindows() && batch.open > 1 ? undefined : aboutOf(batch, at, 1);
     slot.tenant.send({ type: 'timed-out', slot: slot.id, lease: frame.first + at, ranMs, timeout, about });
     const task = { index: itemAt(frame.ids, at), attempts: (frame.attempts?.[at] ?? 1) - 1, timeout } as Task;
@@ -190,7 +221,8 @@ export class TaskRelay {
     batch.open -= count;
     if (batch.open > 0) return;
     this.remove(batch);
-    if (slot.state === 'evicted' && slot.started.size === 0) this.lose(slot, forcedLoss('was needed for other tasks'), []);
+    if (slot.state === 'evicted' && slot.started.size === 0)
+      this.lose(slot, forcedLoss('was interrupted by its host'), undefined);
     else this.scheduler.update(slot);
   }
 

@@ -5,7 +5,7 @@ import { DeadlineTimer } from '../../dispatch/deadline-timer.js';
 import { ABANDONED, newWorkerLedger, type WorkerLedger } from '../../dispatch/plan/model/worker-ledger.js';
 import { scanTimeouts } from '../../dispatch/timeout-scan.js';
 import { fairClock, wallClock } from '../../runtime/clocks.js';
-import { type HostWorker, openPositions } from './host-model.js';
+import { type HostWorker, openPositions, timeoutAt } from './host-model.js';
 
 export interface TimeLimitsConfig {
   readonly clock: SchedulerLike;
@@ -49,8 +49,8 @@ export function timeLimits({ clock, crew, workers, grace, hasWindows, expired }:
 function ledgerOf({ id, batches, lastAnswerAt, isTerminating }: HostWorker, hasWindows: boolean): WorkerLedger {
   const ledger = { ...newWorkerLedger(id), firstOpenLease: batches[0]?.first ?? 0, lastAnswerAt, isTerminating };
   for (const batch of batches) {
-    const task = { timeout: batch.message.timeout, leasedAt: batch.startedAt } as Task;
     for (const position of hasWindows ? [0] : openPositions(batch)) {
+      const task = { timeout: timeoutAt(batch, position), leasedAt: batch.startedAt } as Task;
       const lease = batch.first + position;
       const abandonment = batch.aborted?.get(position);
       if (abandonment) ledger.abandoned.set(lease, abandonment);

@@ -1,14 +1,19 @@
 import { OptionError } from '../../errors/error-classes.js';
-import type { CheckedPoolOptions, CheckedSolveOptions, CheckedWorker } from '../../options/check-options.js';
+import {
+  type CheckedPoolOptions,
+  type CheckedSolveOptions,
+  type CheckedWorker,
+  checkPoolOptions,
+  schedulerRule,
+} from '../../options/check-options.js';
 import { checkWorker } from '../../options/check-worker.js';
 import {
   checkAll,
   isRecord,
-  isWhole,
   LONGEST_MS,
+  milliseconds,
   need,
-  nested,
-  nonNegativeMs,
+  oneOf,
   or,
   type Rule,
   type Rules,
@@ -16,49 +21,44 @@ import {
   whole,
 } from '../../options/option-rules.js';
 import { poolRules } from '../../options/pool-option-rules.js';
-import { solveRules } from '../../options/solve-option-rules.js';
-import type { NatsConnect, NatsPoolOptions, NatsRetry, ServeWorkersOptions, WhenLeft } from './nats-options.js';
+import { routingRules } from '../../options/routing-option-rules.js';
+import { checkCombination, label, solveRules } from '../../options/solve-option-rules.js';
+import { checkWindowLimits, fitToWindows } from '../../options/window-option-rules.js';
+import type { NatsConnect, NatsPoolOptions, WhenLeft } from './nats-options.js';
 
-/** `NatsPoolOptions` after validation, with defaults applied. */
-export interface CheckedNatsPool<T, R>
-  extends Pick<
-    CheckedSolveOptions<T, R>,
-    | 'deadLetters'
-    | 'maxAttempts'
-    | 'overflow'
-    | 'processConcurrency'
-    | 'processResult'
-    | 'resultCapacity'
-    | 'signal'
-    | 'solver'
-    | 'timeout'
-  > {
+/** The options of a controller after validation: those of a pool that has no workers of its own. */
+export type CheckedController = CheckedPoolOptions & {
   readonly connection: NatsConnect;
-  readonly name: string;
-  readonly run: string;
-  readonly scheduler: NatsPoolOptions<T, R>['scheduler'];
-  readonly queueCapacity: number;
-  readonly chunk: 'auto' | number;
-  readonly retry: NatsRetry | undefined;
   readonly ackWait: number;
   readonly hostTimeout: number;
+};
+
+interface RunOptions {
+  readonly run: string;
+  readonly scheduler: NatsPoolOptions<unknown, unknown>['scheduler'];
+  readonly chunk: CheckedPoolOptions['batch'];
   readonly leaseTimeout: number;
   readonly replicas: number;
   readonly whenLeft: WhenLeft;
+  readonly storageBytes: number;
+  readonly storageTimeout: number;
 }
+
+/** `NatsPoolOptions` after validation, with defaults applied. */
+export type CheckedRun = CheckedController & CheckedSolveOptions<unknown, unknown> & RunOptions;
 
 /** `ServeWorkersOptions` after validation, with defaults applied. */
-export interface CheckedHost<T, R> extends Omit<CheckedPoolOptions, 'name'> {
+export type CheckedHost = CheckedPoolOptions & {
   readonly connection: NatsConnect;
-  readonly name: string;
-  readonly run: string;
-  readonly worker: CheckedWorker<T, R>;
+  readonly run: string | undefined;
+  readonly worker: CheckedWorker;
   readonly host: string | undefined;
-  readonly slots: number | undefined;
-}
+  readonly labels: readonly string[];
+  readonly slots: number;
+};
 
 const MIN_TIMEOUT_MS = 500;
-/** Checks a timeout for missing signs of life. These are sent every third of it, so a shorter timeout could not be kept reliably. */
+/** Checks a timeout for missing signs of life. These are sent every sixth of it, so a shorter timeout could not be kept reliably. */
 const silenceTimeout: Rule<number> = need(
   `a number of milliseconds from ${MIN_TIMEOUT_MS}, up to ${LONGEST_MS}`,
   (given) => typeof given === 'number' && given >= MIN_TIMEOUT_MS && given <= LONGEST_MS,
@@ -79,60 +79,77 @@ const identifier: Rule<string> = (given, option) => {
   throw refusal(option, given, 'a name of letters, digits and "-", up to 64');
 };
 
-const DEFAULT_RUN = 'main';
-const REPLICAS: readonly unknown[] = [1, 3, 5];
-const WHEN_LEFT: readonly unknown[] = ['cancel', 'keep'] satisfies WhenLeft[];
+const labels: Rule<string[]> = (given, option) => {
+  if (!Array.isArray(given)) throw refusal(option, given, 'an array of labels, such as ["gpu"]');
+  return [...new Set(given.map((each, at) => label(each, `${option}[${at}]`)))].sort();
+};
 
-function natsPoolRules<T, R>(): Rules<CheckedNatsPool<T, R>> {
-  const {
-    deadLetters,
-    maxAttempts,
-    overflow,
-    processConcurrency,
-    processResult,
-    resultCapacity,
-    signal,
-    solver,
-    timeout,
-  } = solveRules<T, R>();
+function controllerRules() {
+  const { batch, checkClones, grace, queueBytes, rate, stopTimeout, window } = poolRules({ size: 1 });
   return {
     connection,
     name: identifier,
-    run: or(identifier, DEFAULT_RUN),
-    scheduler: (given, option) => {
-      if (typeof given === 'function') return given as NatsPoolOptions<T, R>['scheduler'];
-      const what = 'a function (from) => tasks, which makes the stream of tasks that begins with task number `from`';
-      throw given === undefined || given === null
-        ? new OptionError(option, given, `${option} is missing: give ${what}`)
-        : refusal(option, given, what);
-    },
     queueCapacity: or(whole(1), 16_384),
-    chunk: or(
-      need('"auto" or a whole number from 1', (given) => given === 'auto' || isWhole(given, 1)),
-      'auto',
-    ),
-    retry: or(nested<NatsRetry>({ attempts: whole(1), delay: or(nonNegativeMs, 0) })),
+    logs: or(oneOf('capture', 'ignore'), 'ignore' as const),
     ackWait: or(silenceTimeout, 10_000),
     hostTimeout: or(silenceTimeout, 3_000),
-    leaseTimeout: or(silenceTimeout, 3_000),
-    replicas: or(
-      need('1, 3 or 5', (given) => REPLICAS.includes(given)),
-      1,
-    ),
-    whenLeft: or(
-      need<WhenLeft>('"cancel" or "keep"', (given) => WHEN_LEFT.includes(given)),
-      'cancel',
-    ),
-    deadLetters,
-    maxAttempts,
-    overflow,
-    processConcurrency,
-    processResult,
-    resultCapacity,
-    signal,
-    solver,
-    timeout,
+    ...{ batch, checkClones, grace, queueBytes, rate, stopTimeout, window },
   };
+}
+
+const runRules = (): Rules<RunOptions> => ({
+  run: or(identifier, 'main'),
+  scheduler: schedulerRule(),
+  chunk: poolRules({ size: 1 }).batch,
+  leaseTimeout: or(silenceTimeout, 3_000),
+  replicas: or(
+    need<number>('1, 3 or 5', (given) => [1, 3, 5].includes(given)),
+    1,
+  ),
+  whenLeft: or(
+    need<WhenLeft>('"cancel" or "keep"', (given) => ['cancel', 'keep'].includes(given)),
+    'cancel' as const,
+  ),
+  storageBytes: or(whole(2 ** 17), 2 ** 30),
+  storageTimeout: or(milliseconds, 30_000),
+});
+
+const openRules = () => ({ maxQueue: or(whole(0)), ...routingRules() });
+
+function hostRules(defaults: { size: number } = { size: 1 }, allowedProtocols: readonly string[] = []) {
+  const { batch, grace, queueBytes, queueCapacity, rate, window, ...ofWorkers } = poolRules(defaults);
+  return {
+    connection,
+    ...ofWorkers,
+    name: identifier,
+    run: or(identifier),
+    worker: (given: unknown) => checkWorker<unknown, unknown>(given, allowedProtocols),
+    host: or(identifier),
+    labels: or(labels, []),
+    slots: or(whole(1)),
+  };
+}
+
+type Elsewhere = readonly [rules: object, advice: string];
+
+/** Checks options. One that belongs elsewhere is not called unknown: the error says where to give it. */
+function checkOrPoint<O>(given: unknown, rules: Rules<O>, ...elsewhere: Elsewhere[]): O {
+  try {
+    return checkAll(given, rules);
+  } catch (error) {
+    const option = error instanceof OptionError && !Object.hasOwn(rules, error.option) ? error.option : '';
+    const advice = elsewhere.find(([others]) => Object.hasOwn(others, option))?.[1];
+    // Without the value: `env` may hold secrets.
+    throw advice ? new OptionError(option, undefined, `${option} ${advice}`) : error;
+  }
+}
+
+function checkController<O>(given: unknown, rules: Rules<O>, ...elsewhere: Elsewhere[]): CheckedController & O {
+  const all = { ...controllerRules(), ...rules } as unknown as Rules<CheckedController & O>;
+  const ofHosts: Elsewhere = [hostRules(), 'belongs to the hosts: give it to serveWorkers, or to "rearguard host"'];
+  const checked = { ...checkPoolOptions(undefined, { size: 0 }), ...checkOrPoint(given, all, ...elsewhere, ofHosts) };
+  if (checked.window) checkWindowLimits(checked, checked.window.size);
+  return checked;
 }
 
 /**
@@ -140,34 +157,41 @@ function natsPoolRules<T, R>(): Rules<CheckedNatsPool<T, R>> {
  *
  * @throws OptionError: an option is missing, unknown or wrong; the first one found is reported.
  */
-export function checkNatsPool<T, R>(options: NatsPoolOptions<T, R>): CheckedNatsPool<T, R> {
-  return checkAll(options, natsPoolRules<T, R>());
+export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): CheckedRun {
+  const checked = checkController<RunOptions & CheckedSolveOptions<unknown, unknown>>(
+    given,
+    { ...runRules(), ...solveRules() },
+    [openRules(), 'limits calls: give it to openNatsPool'],
+    [{ outcomes: true }, 'is a method: use openNatsPool(…).outcomes(tasks), or the option deadLetters'],
+  );
+  const { batch = checked.chunk, resultCapacity = Math.max(checked.resultCapacity, checked.queueCapacity) } = given;
+  return fitToWindows(checked, checkCombination({ ...checked, batch, resultCapacity }), given);
 }
 
-/** Queue capacity of a host's crew. It is high because `pullSize` already limits how many tasks a host holds. */
-const CREW_QUEUE = 2 ** 16;
+/** Like `checkNatsPool`, for `openNatsPool`. */
+export const checkOpenNatsPool = (given: unknown): CheckedController =>
+  checkController(
+    given,
+    openRules(),
+    [solveRules(), 'belongs to a stream or a call: give it to solve() or run()'],
+    [runRules(), 'belongs to a run that is stored: give it to natsPool'],
+  );
 
 /**
- * Validates the options of `serveWorkers` and applies the defaults.
+ * Like `checkNatsPool`, for `serveWorkers`.
  *
  * @param defaults - `size`: the number of workers if the option is absent.
  * @param allowedProtocols - as in `checkWorker`.
- * @throws OptionError: an option is missing, unknown or wrong; the first one found is reported.
  */
-export function checkHost<T, R>(
-  options: ServeWorkersOptions<T, R>,
+export function checkHost(
+  given: unknown,
   defaults: { size: number },
   allowedProtocols: readonly string[],
-): CheckedHost<T, R> {
-  const { name: _, queueCapacity: __, queueBytes: ___, ...crew } = poolRules(defaults);
-  const checked = checkAll<Omit<CheckedHost<T, R>, 'queueCapacity' | 'queueBytes'>>(options, {
-    connection,
-    name: identifier,
-    run: or(identifier, DEFAULT_RUN),
-    worker: (given) => checkWorker<T, R>(given, allowedProtocols),
-    host: or(identifier),
-    slots: or(whole(1)),
-    ...crew,
-  });
-  return { ...checked, queueCapacity: CREW_QUEUE, queueBytes: undefined };
+): CheckedHost {
+  const ofControllers = { ...controllerRules(), ...runRules(), ...openRules(), ...solveRules() };
+  const advice = 'belongs to the controller: give it to natsPool or openNatsPool';
+  const rules = hostRules(defaults, allowedProtocols) as unknown as Rules<CheckedHost>;
+  const checked = checkOrPoint(given, rules, [ofControllers, advice]);
+  const most = checked.size.max * checked.concurrency;
+  return { ...checkPoolOptions(undefined, defaults), ...checked, slots: Math.min(most, checked.slots ?? most) };
 }

@@ -69,7 +69,8 @@ export interface BatchMessage {
   readonly type: 'batch';
   readonly slot: WorkerId;
   readonly frame: TasksFrame;
-  readonly timeout: number | undefined;
+  /** Time limits: the shortest, and if they differ that of each task, with Infinity for none. */
+  readonly timeouts: { readonly shortest: number; readonly each: readonly number[] | undefined } | undefined;
   /** What the task must have for itself, because it may crash it. */
   readonly alone: 'worker' | 'host' | undefined;
   readonly hasKeys: boolean;

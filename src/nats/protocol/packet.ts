@@ -31,7 +31,8 @@ const [KIND, SEQUENCE, ACK, INDEX, COUNT, SESSION_LENGTH, SESSION] = [1, 2, 10, 
 export const LENGTH_BYTES = 4;
 export const MAX_HEADER_BYTES: number = SESSION + 255;
 
-const bufferOf = ({ buffer, byteOffset, byteLength }: Uint8Array): Buffer => Buffer.from(buffer, byteOffset, byteLength);
+const bufferOf = ({ buffer, byteOffset, byteLength }: Uint8Array): Buffer =>
+  Buffer.from(buffer, byteOffset, byteLength);
 
 export function writePacket(
   { kind, session = '', sequence = 0, ack = 0, index = 0, count = 0 }: Partial<Packet> & Pick<Packet, 'kind'>,

@@ -23,6 +23,7 @@ export function openFeed(state: PlanState, config: FeedConfig): void {
   const lane = openLane(state, config.label);
   const feed = newFeed(config, state.turns - 0.5, (lane ?? state).windows, lane);
   if (state.rankedCalls) rankCalls(state, feed);
+  widen(feed, state.addedSlots);
   seedEstimate(state, feed);
   state.feeds.set(feed.id, feed);
   if (feed.routed) {
@@ -31,6 +32,20 @@ export function openFeed(state: PlanState, config: FeedConfig): void {
     feed.routed.solver = feed.solver;
   }
   markFeedChanged(state, feed);
+}
+
+/** Lets every stream hold more tasks, or fewer, because the number of slots has changed. */
+export function resize(state: PlanState, by: number): void {
+  state.addedSlots += by;
+  for (const feed of state.feeds.values()) {
+    widen(feed, by);
+    markFeedChanged(state, feed);
+  }
+}
+
+function widen(feed: Feed, slots: number): void {
+  if (feed.window > 0) feed.window += slots;
+  if (feed.byteLimit) feed.byteLimit.slots += slots;
 }
 
 /**
@@ -62,6 +77,7 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     transfersTasks,
     routed: queue instanceof RoutingQueue ? queue : undefined,
     byteLimit: config.byteLimit,
+    adopt: config.adopt,
     taskBytes: 0,
     sourceOpen: true,
     draining: false,
@@ -122,6 +138,7 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
   const { values, marks, at, cancellable, delay, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
     const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at);
+    feed.adopt?.(task);
     if (delay) {
       feed.delayed ??= new Map();
       feed.delayed.set(task, marks?.[i]);
@@ -168,6 +185,7 @@ export function addRestored(state: PlanState, event: PlanEvent & { type: 'restor
   const { values, results, times, history } = event.tasks;
   const tasks = values.map((value) => {
     const task = newTask(state, feed, feed.pulled, value, undefined, undefined, event.at);
+    feed.adopt?.(task);
     feed.queue.skip?.(task);
     feed.pulled++;
     return task;

@@ -1,12 +1,16 @@
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
-import type { PlanEvent } from '../model/events-and-commands.js';
+import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { refundTasks, settleLeases } from '../model/leases.js';
 import type { PlanState } from '../model/plan-state.js';
 import { releaseResultCredit } from '../model/result-room.js';
 import { settleCharge } from '../rules/fairness.js';
 
 /** Puts tasks that a worker had not started back at the head of the queue. This does not count as an attempt. */
-export function onTasksReturned(state: PlanState, { worker: id, leases }: PlanEvent & { type: 'taken-back' }): void {
+export function onTasksReturned(
+  state: PlanState,
+  { worker: id, leases, waitMs }: PlanEvent & { type: 'taken-back' },
+  commands: Command[],
+): void {
   const worker = state.workers.get(id);
   if (!worker) return;
   markWorkerChanged(state, worker);
@@ -15,11 +19,16 @@ export function onTasksReturned(state: PlanState, { worker: id, leases }: PlanEv
   worker.pendingRevocations = 0;
   refundTasks(worker, leases.length);
   worker.busyUntil -= leases.length * worker.lastTaskMs;
-  for (const task of settleLeases(worker, leases, leases.length)) {
+  for (const [at, task] of settleLeases(worker, leases, leases.length).entries()) {
     const feed = task && changeFeed(state, task.feed);
     if (!feed) continue;
     settleCharge(state, feed, 1, 0);
     releaseResultCredit(feed, task);
-    feed.queue.putBack([task]);
+    const afterMs = waitMs?.[at];
+    if (afterMs) {
+      feed.waitingRetry.add(task);
+      commands.push({ type: 'delay', task, afterMs });
+    } else feed.queue.putBack([task]);
   }
+  if (worker.unanswered === 0) worker.runsSuspect = false;
 }

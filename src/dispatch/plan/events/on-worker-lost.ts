@@ -65,8 +65,9 @@ function failLostAttempt(
   task.losses++;
   task.suspect = true;
   const times = `${task.losses} of ${feed.maxAttempts} lost workers`;
+  const who = loss.host ? `a worker on ${loss.host}` : `worker ${workerId}`;
   const error = new WorkerLostError(
-    `worker ${workerId} ${loss.reason} while it ran task ${task.index} (attempt ${task.attempts + 1}, ${times})`,
+    `${who} ${loss.reason} while it ran task ${task.index} (attempt ${task.attempts + 1}, ${times})`,
     task.value,
     task.attempts + 1,
     loss,

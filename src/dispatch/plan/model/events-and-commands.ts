@@ -96,7 +96,15 @@ export type PlanEvent =
   /** A window of several tasks has failed as a whole, or could not be sent: then `ranMs` is undefined. */
   | { readonly type: 'window-failed'; readonly worker: WorkerId; readonly first: LeaseId; readonly ranMs?: number }
   /** The worker returned these leases. They were not started and never will be. */
-  | { readonly type: 'taken-back'; readonly worker: WorkerId; readonly leases: LeaseId[] }
+  | {
+      readonly type: 'taken-back';
+      readonly worker: WorkerId;
+      readonly leases: LeaseId[];
+      /** How long each must still wait for a retry that an earlier controller has planned. */
+      readonly waitMs?: readonly number[] | undefined;
+    }
+  /** Hosts have come or gone, and with them room for so many tasks. */
+  | { readonly type: 'resized'; readonly by: number }
   /** Partial results arrived. They do not settle their tasks. */
   | { readonly type: 'parts'; readonly worker: WorkerId; readonly runs: readonly PartsRun[]; readonly at: number }
   /** An attempt exceeded its time limit. It has failed, whatever the worker still answers. */

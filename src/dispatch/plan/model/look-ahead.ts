@@ -11,7 +11,7 @@ export interface ByteLimit {
   /** Maximum for the unsettled tasks beyond one for each slot. One task may always wait. */
   readonly bytes: number;
   /** Number of tasks that all workers together run at the same time. */
-  readonly slots: number;
+  slots: number;
   /** Large tasks are pulled only for the next batch of each slot. */
   readonly followsWorkers: boolean;
   /** Until the size of a task is known, only one is pulled for each slot, and one more. */

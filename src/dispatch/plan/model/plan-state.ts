@@ -26,9 +26,11 @@ export interface FeedConfig {
   readonly label?: string | undefined;
   queue: TaskQueue;
   /** Maximum number of unsettled tasks, including those requested from the source. */
-  readonly window: number;
+  window: number;
   /** Undefined if the size of tasks does not matter. */
   readonly byteLimit?: ByteLimit | undefined;
+  /** Gives each task of the source its index and its earlier attempts, in a run that other controllers have begun. */
+  readonly adopt?: ((task: Task) => void) | undefined;
   readonly resultCapacity: number;
   /** Number of lost workers after which a task fails. */
   readonly maxAttempts: number;
@@ -213,6 +215,8 @@ export interface PlanState extends Lane {
   readonly emittingOrderedFeeds: Set<FeedId>;
   readonly closedFeedCounts: FeedCounters;
   readonly solvers: Map<string, SolverLedger>;
+  /** Slots that hosts have brought. A pool on one machine knows its own from the start. */
+  addedSlots: number;
   nextTask: number;
   /** While true, nothing is handed out. */
   paused: boolean;
@@ -272,6 +276,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     closedFeedCounts: { pulled: 0, enqueued: 0, done: 0, failed: 0, cancelled: 0, retried: 0 },
     solvers: new Map(),
     windows: config.window && newWindowState(config.window),
+    addedSlots: 0,
     nextTask: 0,
     paused: false,
     cancelWaiting: undefined,
