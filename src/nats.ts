@@ -6,6 +6,7 @@
  * @group Reference
  */
 
+export { type Board, type BoardOptions, serveBoard } from './board/serve-board.js';
 export type { HostPhase, HostStatus, WorkerHost } from './nats/host/host-types.js';
 export {
   ConnectionError,

@@ -50,7 +50,7 @@ const ofHost = ({ done, failed, ...status }: HostStatus): Metric[] => [
   ['host_lost_workers_total', 'Workers that went away unasked, or were ended by force.', status.lostWorkers],
   ['host_busy_seconds_total', 'Time that the workers have spent running tasks.', status.busyMs / 1000],
   ['host_held_tasks', 'Tasks that run or wait on this host.', status.held],
-  ['host_oldest_task_seconds', 'For how long the oldest task has been on this host.', (status.oldestMs ?? 0) / 1000],
+  ['host_oldest_task_seconds', 'For how long the oldest task has been on this host.', status.oldestMs / 1000],
   ['host_workers', 'Workers of this host.', byState(status.workers)],
   ['host_slots', 'Tasks that this host can run at a time.', status.slots],
   ['host_controllers', 'Controllers that this host serves.', status.controllers],

@@ -16,7 +16,7 @@ rearguard COMMAND --help tells more, rearguard --version prints the version.`;
 const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   run: async (args) => (await import('./run/run-command.js')).runCommand(args),
   journal: async (args) => (await import('./journal/journal-command.js')).journalCommand(args),
-  host: async (args) => (await import('./host-command.js')).hostCommand(args, 'rearguard host'),
+  host: async (args) => (await import('./host/host-command.js')).hostCommand(args, 'rearguard host'),
   server: async (args) => (await import('./server/server-command.js')).serverCommand(args),
 };
 

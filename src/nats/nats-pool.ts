@@ -85,9 +85,15 @@ export function natsPool<M extends WorkerModule = never>(
 ): WorkerPool<unknown>;
 export function natsPool(given: unknown): WorkerPool<unknown> {
   const options = checkNatsPool(given as NatsPoolOptions<unknown, unknown>);
-  const start = options.journal ? unstoredRuns(options) : storedRuns(options);
-  return new WorkerPool(new SharedMissionRun(start, () => abortedBy(options.signal)));
+  return poolOf(options, options.journal ? unstoredRuns : storedRuns);
 }
+
+/** Like `natsPool`, but stores nothing on the server, even without a journal. */
+export const unstoredNatsPool = (given: NatsPoolOptions<unknown, unknown>): WorkerPool<unknown> =>
+  poolOf(checkNatsPool(given), unstoredRuns);
+
+const poolOf = (options: CheckedRun, runs: (options: CheckedRun) => StartRun): WorkerPool<unknown> =>
+  new WorkerPool(new SharedMissionRun(runs(options), () => abortedBy(options.signal)));
 
 function storedRuns(options: CheckedRun): StartRun {
   const open = sourceFor(options.scheduler, options.overflow);

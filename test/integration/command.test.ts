@@ -260,7 +260,7 @@ describe('rearguard run that has to end early', () => {
 
 describe('the command', () => {
   it('tells what it can do, on one screen', async () => {
-    for (const args of [['--help'], ['run', '--help'], ['journal', '--help']]) {
+    for (const args of [['--help'], ['run', '--help'], ['journal', '--help'], ['host', '--help'], ['server', '--help']]) {
       const { code, stdout, stderr } = await runCommand(args);
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
       expect((await runCommand(args.with(-1, '-h'))).stdout).toBe(stdout);
@@ -268,7 +268,6 @@ describe('the command', () => {
       expect(lines.length).toBeLessThan(24);
       expect(lines.filter((text) => text.length > 80)).toEqual([]);
     }
-    expect((await runCommand(['host', '-h'])).stdout).toMatch(/^rearguard-host: serves a run/);
     expect((await runCommand(['--version'])).stdout).toBe(`${packageJson.version}\n`);
   });
 

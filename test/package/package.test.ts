@@ -211,7 +211,7 @@ describe('without the packages that an optional part needs', () => {
   test('rearguard-host prints that line and exits with 2, and has a help', async () => {
     const failure = await fail('npx', '--no-install', 'rearguard-host', '--name', 'a');
     expect(failure).toEqual({ code: 2, stdout: '', stderr: `rearguard-host: ${OPTIONAL[1].join(' ')}\n` });
-    expect(await run('npx', '--no-install', 'rearguard-host', '--help')).toMatch(/^rearguard-host: serves a run/);
+    expect(await run('npx', '--no-install', 'rearguard-host', '--help')).toMatch(/^rearguard host --name/);
     expect(await run('npx', '--no-install', 'rearguard-host', '--version')).toMatch(/^\d+\.\d+\.\d+/);
   });
 

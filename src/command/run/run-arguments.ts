@@ -1,5 +1,5 @@
 import type { PoolOptions, Rate, SolveOptions } from '../../contract/pool-options.js';
-import { CONNECTION_FLAGS, type ConnectionFlags } from '../../nats/command/connection-flags.js';
+import { CONNECTION_FLAGS, type ConnectionFlags } from '../host/connection-flags.js';
 import {
   duration,
   fileUrl,
@@ -15,7 +15,7 @@ import {
 } from '../../runtime/node/command-line.js';
 
 export const RUN_HELP = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
-rearguard run --nats URL --name NAME [FILE…]  on hosts: see rearguard host -h
+rearguard run --nats URL --name NAME [--on LABEL] [FILE…]  the same, on hosts
   --lines           tasks and text results are plain lines instead of JSON
   --outcomes        print each task with its result or error, not only results
   --ordered         print the results in the order of the tasks
@@ -64,6 +64,7 @@ const OPTIONS = {
   board: { type: 'string' },
   nats: { type: 'string' },
   name: { type: 'string' },
+  on: { type: 'string' },
   ...CONNECTION_FLAGS,
   help: { type: 'boolean', short: 'h' },
 } as const;
@@ -75,6 +76,8 @@ const OF_HOSTS = ['size', 'concurrency', 'isolation', 'recycle'] as const;
 export interface Hosts {
   readonly servers: string;
   readonly name: string;
+  /** The label that a host must have. */
+  readonly on: string | undefined;
   readonly login: ConnectionFlags;
 }
 
@@ -132,7 +135,7 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
 }
 
 function workerOf(given: Given<typeof OPTIONS>, file: string | undefined): URL {
-  const useless = ['name', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
+  const useless = ['name', 'on', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
   if (useless) throw new UsageError(`--${useless} needs --nats URL`);
   if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
   return fileUrl(file);
@@ -149,7 +152,7 @@ function hostsOf(given: Given<typeof OPTIONS>, servers: string, first = ''): Hos
   const misplaced = OF_HOSTS.find((option) => option in given);
   if (misplaced) throw new UsageError(`with --nats, each host sets --${misplaced}: give it to rearguard host`);
   if (name === undefined) throw new UsageError('--nats needs --name NAME: the name that rearguard host was given');
-  return { servers, name, login: given };
+  return { servers, name, on: given.on, login: given };
 }
 
 function journalOf(given: Given<typeof OPTIONS>): RunArguments['journal'] {

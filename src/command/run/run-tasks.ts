@@ -4,7 +4,7 @@ import { filter, firstValueFrom, lastValueFrom, take } from 'rxjs';
 import { drainOnSignals } from '../../api/drain-on-signals.js';
 import { workerPool } from '../../api/worker-pool.js';
 import type { WorkerPool } from '../../api/worker-pool-observable.js';
-import type { SolveOptions } from '../../contract/pool-options.js';
+import type { SolveOptions, WorkerPoolOptions } from '../../contract/pool-options.js';
 import type { PoolStatus } from '../../contract/pool-status.js';
 import { PoolClosedError } from '../../errors/error-classes.js';
 import { fileJournal } from '../../journal/file-journal.js';
@@ -29,7 +29,7 @@ const MOST_PROCESSING = 1_024;
 /** Solves the tasks. Sets the exit code, except where it throws. */
 export async function runTasks(given: RunArguments): Promise<void> {
   const { files, outcomes, worker, options } = given;
-  checkWorkerFile(worker);
+  if (worker instanceof URL) checkWorkerFile(worker);
   checkInputs(files);
   const screen = new RunScreen(given.progress);
   const failures = new Failures(screen, given);
@@ -43,14 +43,13 @@ export async function runTasks(given: RunArguments): Promise<void> {
     return given.lines ? plainLine(result) : jsonLine(result);
   };
   const room = (): Promise<void> | undefined => screen.results.room() ?? screen.messages.room();
-  const pool$ = workerPool<unknown, unknown, void>({
+  const pool$ = await poolOf(worker, screen, {
     ...options,
     ...fieldOptions(given),
     ...journalOptions(given),
-    worker,
     scheduler: () => new TaskReader(files, given, { broken: (line) => failures.line(line), room }),
     // What is left of a resumed run is not known before its end.
-    total: screen.showsProgress && !given.journal?.resume ? countLines(files) : undefined,
+    total: (screen.showsProgress || given.board) && !given.journal?.resume ? countLines(files) : undefined,
     // What workers print must not come between the results.
     logs: 'capture',
     signal: closed.signal,
@@ -71,7 +70,8 @@ export async function runTasks(given: RunArguments): Promise<void> {
     processConcurrency: given.journal ? MOST_PROCESSING : 1,
   });
   drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
-  pool$.logs$.subscribe(({ text }) => screen.messages.line(text));
+  pool$.logs$.subscribe(({ host, text }) => screen.messages.line(host === undefined ? text : `${host}: ${text}`));
+  await showBoard(pool$, given, screen);
   await writeAbout(pool$, given);
   screen.watch(pool$);
   failures.begin();
@@ -92,6 +92,24 @@ export async function runTasks(given: RunArguments): Promise<void> {
     screen.end();
     failures.close();
   }
+}
+
+async function poolOf(
+  worker: RunArguments['worker'],
+  screen: RunScreen,
+  options: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>,
+): Promise<WorkerPool<unknown>> {
+  if (worker instanceof URL) return workerPool<unknown, unknown, void>({ ...options, worker });
+  // Only this needs the client of NATS.
+  return (await import('./run-on-hosts.js')).poolOnHosts(worker, options, screen);
+}
+
+/** The board ends with the process. */
+async function showBoard(pool: WorkerPool<unknown>, { board, worker }: RunArguments, screen: RunScreen): Promise<void> {
+  if (!board) return;
+  const { serveBoard } = await import('../../board/serve-board.js');
+  const { url } = await serveBoard(pool, { ...board, name: worker instanceof URL ? undefined : worker.name });
+  screen.messages.line(`rearguard run: board at ${url}`);
 }
 
 /** @throws UsageError: a file cannot be written */

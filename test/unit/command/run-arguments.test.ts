@@ -58,6 +58,10 @@ describe('the arguments of rearguard run', () => {
     ['w --isolation fork', '--isolation must be thread or process: got "fork"'],
     ['w --progress on', '--progress must be one of auto, always, never: got "on"'],
     ['w --lines --id a', '--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines'],
+    ['w --name a', '--name needs --nats URL'],
+    ['--nats n', '--nats needs --name NAME: the name that rearguard host was given'],
+    ['--nats n --name a --size 2', 'with --nats, each host sets --size: give it to rearguard host'],
+    ['w.js --nats n', 'with --nats, the hosts have the worker file: start rearguard host --name NAME --worker w.js, and give only --name NAME here'],
     ['w --resume', '--resume needs --journal FILE'],
   ])('are refused: %s', (line, message) => {
     expect(() => read(line)).toThrow(new UsageError(message));

@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs';
+import { HOST_HELP } from '../../../src/command/host/host-help.js';
 import { describe, expect, it } from 'vitest';
-import { readArguments } from '../../../src/nats/command/command-arguments.js';
+import { readArguments } from '../../../src/command/host/host-arguments.js';
 import { UsageError } from '../../../src/runtime/node/command-line.js';
 
 const read = (line: string, env: { NATS_PASSWORD?: string } = {}) => readArguments(line.split(' '), env);
@@ -7,7 +9,7 @@ const read = (line: string, env: { NATS_PASSWORD?: string } = {}) => readArgumen
 describe('the command of a host', () => {
   it('reads everything that it knows', () => {
     const line =
-      '--name census --worker /srv/solve.worker.js --connection nats://a:4222,nats://b:4222 --run r1 --host h1 --size 2 --concurrency 3 --slots 9 --max-heap 100 --isolation process --setup-data {"a":1} --user u --tls-ca ca.pem --inbox-prefix _INBOX_w';
+      '--name census --worker /srv/solve.worker.js --connection nats://a:4222,nats://b:4222 --run r1 --host h1 --size 2 --concurrency 3 --slots 9 --labels gpu,big --recycle 7 --logs capture --board [::]:80 --max-heap 100 --isolation process --setup-data {"a":1} --user u --tls-ca ca.pem --inbox-prefix _INBOX_w';
     expect(read(line, { NATS_PASSWORD: 'p' })).toEqual({
       name: 'census',
       worker: new URL('file:///srv/solve.worker.js'),
@@ -22,7 +24,7 @@ describe('the command of a host', () => {
       host: 'h1',
       size: 2,
       concurrency: 3,
-      slots: 9,
+      slots: 9, labels: ['gpu', 'big'], recycle: { afterTasks: 7 }, logs: 'capture', board: { address: '::', port: 80 },
       resourceLimits: { maxOldGenerationSizeMb: 100 },
       isolation: 'process',
       setupData: { a: 1 },
@@ -38,11 +40,18 @@ describe('the command of a host', () => {
     expect(() => read('--name a')).toThrow(new UsageError('--worker is missing'));
   });
 
+  it('has its help in the documentation', () => {
+    const page = readFileSync(new URL('../../../docs/how-to/hosts-from-a-shell.md', import.meta.url), 'utf8');
+    expect(page).toContain(`\n${HOST_HELP}\n`);
+  });
+
   it.each([
-    ['--name a --worker w --size many', '--size must be a whole number: got "many"'],
+    ['--name a --worker w --size many', '--size must be a whole number from 1: got "many"'],
     ['--name a --worker w --setup-data {', '--setup-data must be JSON: got "{"'],
     ['--name a --worker w --creds /no/such/file', '--creds: ENOENT'],
     ['--name a --worker w --isolation fork', '--isolation must be thread or process: got "fork"'],
+    ['--window=5', 'the controller sets --window: give it to rearguard run --nats'],
+    ['--name a --worker w --nats=', 'the address of a NATS server is empty'],
     ['--nam a', 'unknown option --nam: did you mean --name?'],
     ['what', "Unexpected argument 'what'"],
   ])('refuses %s', (line, message) => {
