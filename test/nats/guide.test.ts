@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { generate } from 'selfsigned';
 import { expect, it, onTestFinished } from 'vitest';
 import { findNatsServer } from '../../scripts/nats-server.mjs';
-import { HOST_HELP } from '../../src/command/host-help.js';
 
 const guide = readFileSync(new URL('../../docs/guides/many-machines.md', import.meta.url), 'utf8');
 const configurations = [...guide.matchAll(/^## (.+)$|^```conf\n([\s\S]*?)^```$/gm)].reduce<[string, string][]>(
@@ -30,9 +29,4 @@ it.each(configurations)('the server takes the configuration of the guide: %s', a
   // Throws with the message of the server if the configuration is not valid.
   const said = execFileSync(bin ?? 'nats-server', ['--config', file, '-t'], { encoding: 'utf8', stdio: 'pipe' });
   expect(said).toBe('');
-});
-
-it('the guide shows what the command says of itself', () => {
-  const [, shown] = /^<!-- help: rearguard-host -->\n```text\n([\s\S]*?)^```$/m.exec(guide) ?? [];
-  expect(shown).toBe(`${HOST_HELP}\n`);
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { connect } from '@nats-io/transport-node';
-import { natsPool, serveWorkers } from 'rearguard/nats';
+import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { fixture } from '../support/mission.js';
@@ -12,12 +12,11 @@ const [, config = ''] = /^## Permissions$[\s\S]*?^```conf\n([\s\S]*?)^```$/m.exe
 
 const NAME = 'census';
 const FORBIDDEN = [
-  ['forge a task', 'rg.census_main.task.1'],
-  ['say that the run is over', '$KV.RG_census_main_board.phase'],
-  ['change how far the controller is', '$KV.RG_census_main_state.lead'],
-  ['delete the tasks', '$JS.API.STREAM.DELETE.RG_census_main_TASKS'],
+  ['forge a task', 'rg.census.host.other'],
+  ['say that the run is over', 'rg.census.hosts'],
+  ['change how far the controller is', 'rg.census.state.main'],
+  ['delete the state', '$JS.API.STREAM.DELETE.RG_census_main_STATE'],
   ['delete the results', '$JS.API.STREAM.PURGE.RG_census_main_RESULTS'],
-  ['delete the consumer', '$JS.API.CONSUMER.DELETE.RG_census_main_TASKS.workers'],
 ] as const;
 
 describe('a host with the permissions of the guide', () => {
@@ -44,7 +43,9 @@ describe('a host with the permissions of the guide', () => {
     expect(results).toHaveLength(2);
     expect(new Set(results)).toEqual(new Set([1, large]));
     expect(letters).toEqual([2]);
-    await host.closed;
+    await using pool = openNatsPool({ connection: as('controller', 'change me'), name: NAME });
+    expect(await pool.run({ do: 'echo', value: 2 })).toBe(2);
+    await host.close();
   });
 
   it.each(FORBIDDEN)('cannot %s', async (_what, subject) => {
@@ -64,9 +65,7 @@ describe('a host with the permissions of the guide', () => {
     const other = serveWorkers({ connection: asHost(), name: 'other', worker, size: 1 });
     await expect(other.closed).rejects.toMatchObject({
       name: 'ConnectionError',
-      message: expect.stringContaining(
-        'Permissions Violation for Publish to "$JS.API.CONSUMER.INFO.RG_other_main_TASKS',
-      ),
+      message: expect.stringContaining('cannot subscribe to rg.other.hosts'),
     });
     const deaf = serveWorkers({ connection: as('host', 'change me too'), name: NAME, worker, size: 1 });
     await expect(deaf.closed).rejects.toMatchObject({

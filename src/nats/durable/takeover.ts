@@ -1,9 +1,8 @@
 import { ArrayQueue } from '../../collections/array-queue.js';
 import type { Restored } from '../../contract/source.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
-import { decode } from '../protocol/codec.js';
 import { type Answer, itemAt, type TaskName, type UpMessage } from '../protocol/messages.js';
-import { type Packet, Reassembler } from '../protocol/packet.js';
+import { type Packet, Reassembler, readable } from '../protocol/packet.js';
 import { parseSessionId } from '../protocol/subjects.js';
 import { InheritedAnswers } from './inherited-answers.js';
 import type { ResumingSource, Resumption } from './resuming-source.js';
@@ -58,7 +57,7 @@ export class Takeover implements Resumption {
   receive(packet: Packet, position: number): void {
     if (this.isDone) return;
     this.reassembler.add(packet, position, (bytes, first) => {
-      const message = readable(bytes);
+      const message = readable<UpMessage>(bytes);
       this.journal.pins.moveTo(first);
       if (message?.type === 'left') this.awaited.delete(parseSessionId(packet.session).hostId);
       else if (message && 'about' in message && message.about) this.answers.add(message, message.about, () => true);
@@ -112,14 +111,5 @@ export class Takeover implements Resumption {
     if (!this.isRead || this.awaited.size > 0 || (this.options.key && this.running.size > 0)) return;
     this.isDone = true;
     this.source.start(this);
-  }
-}
-
-/** The tasks in a message that cannot be read run again. */
-function readable(bytes: Uint8Array): UpMessage | undefined {
-  try {
-    return decode(bytes) as UpMessage;
-  } catch {
-    return undefined;
   }
 }

@@ -81,9 +81,19 @@ export const packetListener =
   <N>(noticed: (notice: N) => void, received?: (packet: Packet) => void) =>
   (bytes: Uint8Array): void => {
     const packet = readPacket(bytes);
-    if (packet?.kind === 'notice') noticed(decode(packet.body) as N);
-    else if (packet) received?.(packet);
+    if (packet?.kind !== 'notice') return packet && received?.(packet);
+    const notice = readable<N>(packet.body);
+    if (notice) noticed(notice);
   };
+
+/** Returns undefined for a message that cannot be read, such as one that a much newer Node has written. */
+export function readable<M>(bytes: Uint8Array): M | undefined {
+  try {
+    return decode(bytes) as M;
+  } catch {
+    return undefined;
+  }
+}
 
 /** Cuts a message into pieces of at most `size` bytes. */
 export const piecesOf = (bytes: Uint8Array, size: number): Uint8Array[] =>
