@@ -34,6 +34,7 @@ const [UNIT_MS, UNIT] = [
 ].find(([, , upTo]) => LENGTH < upTo);
 /** Size and margins of the charts below the timeline. */
 const CHART = { height: 180, marginLeft: 64, marginRight: 12, marginTop: 10, marginBottom: 26 };
+const onHost = (host) => (host ? ` on ${host}` : '');
 const time = (ms) => ms / UNIT_MS;
 const timeScale = { domain: [0, time(LENGTH)], label: null };
 const timeAxis = (width) =>
@@ -91,7 +92,7 @@ function timeline(width) {
         fill: (d) => COLORS[d.end],
         stroke: 'var(--paper)',
         strokeWidth: 0.5,
-        title: (d) => `${d.task}\n${duration(d.to - d.from)}, ${WORDS[d.end]}`,
+        title: (d) => `${d.task}\n${duration(d.to - d.from)}, ${WORDS[d.end]}${onHost(d.host)}`,
         tip: true,
       }),
       rect(run.losses, {
@@ -253,9 +254,9 @@ if (run.lanes > 0) {
       'Slowest',
       'The attempts that took longest.',
       ['Time', 'Worker', 'Began after', 'Task'],
-      run.slowest.map(({ lane, from, to, task }) => [
+      run.slowest.map(({ lane, from, to, task, host }) => [
         duration(to - from),
-        `${lane + 1}`,
+        `${lane + 1}${onHost(host)}`,
         duration(from),
         element('code', '', task),
       ]),
@@ -275,11 +276,11 @@ if (run.failures.length > 0) {
       'Failed',
       note,
       ['Task', 'Error', 'Attempts', 'Time'],
-      run.failures.map(({ task, error, attempts, ms, printed }) => [
+      run.failures.map(({ task, error, attempts, ms, printed, host }) => [
         element('code', '', task),
         element('div', '', error, ...(printed.length > 0 ? [element('pre', '', printed.join('\n'))] : [])),
         `${attempts}`,
-        duration(ms),
+        duration(ms) + onHost(host),
       ]),
     ),
   );

@@ -48,6 +48,7 @@ export interface Bar {
   readonly to: number;
   readonly end: AttemptEnd;
   readonly task: string;
+  readonly host?: string | undefined;
 }
 
 /** A lost worker, and since when it was busy with a task that had to run again. */
@@ -60,6 +61,7 @@ export interface Loss {
 
 export interface Failure {
   readonly task: string;
+  readonly host?: string | undefined;
   readonly error: string;
   readonly attempts: number;
   readonly ms: number;
@@ -102,6 +104,7 @@ export class RunRecorder implements RunEvents {
     if (end !== 'failed' || this.failures.length >= MOST_FAILURES) return;
     this.failures.push({
       task: taskText(task.value),
+      host: attempt.host,
       error: truncated(describeThrown(originalError(failure?.error))),
       attempts: failure?.attempt ?? 1,
       ms: to - from,
@@ -140,10 +143,10 @@ export class RunRecorder implements RunEvents {
     });
   }
 
-  private keepLongest({ lane, from, to, end, task }: Attempt): void {
+  private keepLongest({ lane, from, to, end, task, host }: Attempt): void {
     const shortest = this.bars.size < MOST_BARS ? undefined : this.bars.peek();
     if (shortest && shortest.to - shortest.from >= to - from) return;
     if (shortest) this.bars.pop();
-    this.bars.push({ lane, from, to, end, task: taskText(task.value) });
+    this.bars.push({ lane, from, to, end, host, task: taskText(task.value) });
   }
 }

@@ -260,7 +260,13 @@ describe('rearguard run that has to end early', () => {
 
 describe('the command', () => {
   it('tells what it can do, on one screen', async () => {
-    for (const args of [['--help'], ['run', '--help'], ['journal', '--help'], ['host', '--help'], ['server', '--help']]) {
+    for (const args of [
+      ['--help'],
+      ['run', '--help'],
+      ['journal', '--help'],
+      ['host', '--help'],
+      ['server', '--help'],
+    ]) {
       const { code, stdout, stderr } = await runCommand(args);
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
       expect((await runCommand(args.with(-1, '-h'))).stdout).toBe(stdout);

@@ -10,7 +10,14 @@ import type { ConnectionFlags } from './connection-flags.js';
  * @throws UsageError: an address is empty, or the credentials cannot be read.
  */
 export function connectionOptions(list: string, given: ConnectionFlags, env: NodeJS.ProcessEnv): ConnectionOptions {
-  const { creds, user, 'inbox-prefix': inboxPrefix, 'tls-ca': caFile, 'tls-cert': certFile, 'tls-key': keyFile } = given;
+  const {
+    creds,
+    user,
+    'inbox-prefix': inboxPrefix,
+    'tls-ca': caFile,
+    'tls-cert': certFile,
+    'tls-key': keyFile,
+  } = given;
   const tls = { ...(caFile && { caFile }), ...(certFile && { certFile }), ...(keyFile && { keyFile }) };
   const servers = list.split(',').map((server) => server.trim());
   // As from a variable that is not set. The client would take its default.

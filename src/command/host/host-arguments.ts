@@ -1,5 +1,13 @@
 import type { ServeWorkersOptions } from '../../nats/options/nats-options.js';
-import { fileUrl, type ListenAddress, listenAddress, oneOf, parseCommandLine, UsageError, wholeNumber } from '../../runtime/node/command-line.js';
+import {
+  fileUrl,
+  type ListenAddress,
+  listenAddress,
+  oneOf,
+  parseCommandLine,
+  UsageError,
+  wholeNumber,
+} from '../../runtime/node/command-line.js';
 import { CONNECTION_FLAGS } from './connection-flags.js';
 import { connectionOptions } from './connection-options.js';
 
@@ -37,7 +45,8 @@ export type HostArguments = ServeWorkersOptions & { readonly worker: URL; readon
  */
 export function readArguments(args: readonly string[], env: NodeJS.ProcessEnv): HostArguments {
   const [misplaced] = args.flatMap((arg) => OF_CONTROLLERS.exec(arg) ?? []);
-  if (misplaced) throw new UsageError(`the controller sets ${misplaced}: give it to rearguard run --nats, or to natsPool`);
+  if (misplaced)
+    throw new UsageError(`the controller sets ${misplaced}: give it to rearguard run --nats, or to natsPool`);
   const { given } = parseCommandLine(args, OPTIONS, false);
   if (given.name === undefined) throw new UsageError('--name is missing');
   if (given.worker === undefined) throw new UsageError('--worker is missing');

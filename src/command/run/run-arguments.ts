@@ -1,5 +1,4 @@
 import type { PoolOptions, Rate, SolveOptions } from '../../contract/pool-options.js';
-import { CONNECTION_FLAGS, type ConnectionFlags } from '../host/connection-flags.js';
 import {
   duration,
   fileUrl,
@@ -13,6 +12,7 @@ import {
   wholeNumber,
   windowOf,
 } from '../../runtime/node/command-line.js';
+import { CONNECTION_FLAGS, type ConnectionFlags } from '../host/connection-flags.js';
 
 export const RUN_HELP = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
 rearguard run --nats URL --name NAME [--on LABEL] [FILE…]  the same, on hosts

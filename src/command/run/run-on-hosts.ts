@@ -15,7 +15,11 @@ const LONELY_MS = 2_000;
  * Makes the pool of `rearguard run --nats`. It stores nothing on the server, because standard input cannot be read a
  * second time: `--journal` lets a run go on, as on one machine.
  */
-export function poolOnHosts({ servers, name, login, on }: Hosts, options: object, screen: RunScreen): WorkerPool<unknown> {
+export function poolOnHosts(
+  { servers, name, login, on }: Hosts,
+  options: object,
+  screen: RunScreen,
+): WorkerPool<unknown> {
   // The options of workers are among them, with no value.
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
   const connection = connectionOptions(servers, login, process.env);
@@ -23,7 +27,10 @@ export function poolOnHosts({ servers, name, login, on }: Hosts, options: object
   const wanted = `rearguard host --name ${name} --worker FILE${on === undefined ? '' : ` --labels ${on}`}`;
   pool$.status$
     .pipe(
-      map(({ queued, workers }) => queued > 0 && !workers.some((one) => isPresent(one) && (on === undefined || one.host?.labels.includes(on)))),
+      map(
+        ({ queued, workers }) =>
+          queued > 0 && !workers.some((one) => isPresent(one) && (on === undefined || one.host?.labels.includes(on))),
+      ),
       distinctUntilChanged(),
       switchMap((isLonely) => (isLonely ? timer(LONELY_MS) : EMPTY)),
     )

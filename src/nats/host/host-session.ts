@@ -1,6 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js';
-import type { LogLine } from '../../contract/log-line.js';
 import type { HostDetails } from '../../contract/pool-status.js';
 import type { WorkerId } from '../../contract/task.js';
 import { ConnectionError } from '../nats-errors.js';
@@ -21,11 +20,10 @@ import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
 import type { HostCrew } from './host-crew.js';
 import { batchesOf, newBatch, newSlot, openPositions, type Slot, stalledSince, type Tenant } from './host-model.js';
+import { LogForwarder } from './log-forwarder.js';
 
 /** Controllers that share a host learn of each other's load after this time. */
 const NEWS_MS = 10;
-/** Lines of workers are dropped while so many bytes wait to be sent. */
-const MAX_LOG_BACKLOG = 2 ** 20;
 
 /** The host, as its sessions see it. */
 export interface SessionHost {
@@ -50,6 +48,8 @@ export class HostSession implements Tenant {
   readonly channel: Channel<UpMessage, DownMessage>;
   readonly active: Set<Slot> = new Set();
   readonly waiting: Set<Slot> = new Set();
+  /** Set if the controller has asked for lines. */
+  readonly logs: LogForwarder | undefined;
   chargedMs = 0;
   /** How long the controller has been silent while the server could be reached. */
   silentMs = 0;
@@ -84,6 +84,8 @@ export class HostSession implements Tenant {
       receive: (message) => this.receive(message),
       unreadable: () => this.drop('a message of the controller could not be read'),
     });
+    if (terms.wantsLogs)
+      this.logs = new LogForwarder(host.name, (line) => (terms.run ? this.notify(line) : this.channel.send(line)));
     const inherited = [...(predecessor?.active ?? [])];
     const { offer, relay } = host.crew;
     this.send({
@@ -110,15 +112,13 @@ export class HostSession implements Tenant {
   }
 
   send(message: UpMessage): void {
+    // The controller may end with this message.
+    this.logs?.tellDropped();
     this.channel.send(message);
   }
 
   newFamily(): string {
     return `${this.id.slice(this.id.indexOf('.') + 1)}.${this.families++}`;
-  }
-
-  log(line: LogLine): void {
-    if (this.terms.wantsLogs && this.channel.backlog < MAX_LOG_BACKLOG) this.send({ type: 'log', line });
   }
 
   notify(notice: HostNotice): void {
@@ -238,6 +238,7 @@ export class HostSession implements Tenant {
   private tick(): void {
     const { terms, host, stream } = this;
     this.beat();
+    this.logs?.renew(stream ? 0 : this.channel.backlog);
     this.evictStalled();
     if (host.broker.isConnected) this.silentMs += terms.heartbeatMs;
     if (this.silentMs <= terms.ackWait || this.state === 'dropped') return;

@@ -3,13 +3,11 @@ import type { LogLine } from '../../contract/log-line.js';
 import type { FailedAttempt } from '../../contract/outcome.js';
 import type { Observer } from '../../contract/pool-observer.js';
 import type { PoolOptions } from '../../contract/pool-options.js';
-import type { Task, WorkerId } from '../../contract/task.js';
-import type { RawThread, WorkerLogs } from '../platform-types.js';
+import type { LeaseId, Task, WorkerId } from '../../contract/task.js';
+import type { PrintedBy, RawThread, WorkerLogs } from '../platform-types.js';
+import { AttemptLines } from './attempt-lines.js';
 import { LineSplitter } from './line-splitter.js';
 import { type PrintedText, printedIn } from './printed-text.js';
-
-/** Maximum number of lines that the history of a task keeps of each attempt. */
-const LAST_LINES = 20;
 
 /** Takes what the workers of a pool print, unless they print as usual. */
 export const openLogs = (logs: NonNullable<PoolOptions['logs']>): WorkerLogs | undefined =>
@@ -18,9 +16,8 @@ export const openLogs = (logs: NonNullable<PoolOptions['logs']>): WorkerLogs | u
 class NodeWorkerLogs implements WorkerLogs, Observer {
   private readonly isCaptured: boolean;
   private readonly splitters = new Map<WorkerId, LineSplitter>();
-  /** The last lines of each attempt, by the id of the task. Only tasks that were handed out and have no outcome are in it. */
-  private readonly lastLines = new Map<number, LogLine[][]>();
-  private emit: (line: LogLine) => void = () => undefined;
+  private readonly lastLines = new AttemptLines();
+  private emit: (line: LogLine, by: PrintedBy) => void = () => undefined;
 
   constructor(logs: 'capture' | 'ignore') {
     this.isCaptured = logs === 'capture';
@@ -28,7 +25,7 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
 
   connect(...[lines$, observers]: Parameters<WorkerLogs['connect']>): void {
     if (!this.isCaptured) return;
-    this.emit = (line) => lines$.next(line);
+    this.emit = (line, by) => lines$.next(line, by);
     observers.add(this);
   }
 
@@ -59,17 +56,17 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
     };
   }
 
-  started(_worker: WorkerId, tasks: readonly Task[]): void {
-    for (const { id } of tasks) if (!this.lastLines.has(id)) this.lastLines.set(id, []);
+  started(worker: WorkerId, tasks: readonly Task[]): void {
+    this.lastLines.started(worker, tasks);
   }
 
   done(worker: WorkerId, tasks: readonly Task[]): void {
     this.cancelled(tasks);
-    this.splitters.get(worker)?.finish(({ taskId }) => taskId !== undefined && !this.lastLines.has(taskId));
+    this.splitters.get(worker)?.finish(({ taskId }) => taskId !== undefined && !this.lastLines.isOpen(taskId));
   }
 
   cancelled(tasks: readonly Task[]): void {
-    for (const { id } of tasks) this.lastLines.delete(id);
+    this.lastLines.cancelled(tasks);
   }
 
   retried({ id }: Task, { workerId }: FailedAttempt): void {
@@ -79,9 +76,11 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
   /** Completes the history of a task just before it is reported. */
   failed(task: Task, last: FailedAttempt): void {
     this.retried(task, last);
-    const lines = this.lastLines.get(task.id);
-    for (const each of task.history ?? []) Object.assign(each, { logs: lines?.[each.attempt] ?? [] });
-    this.lastLines.delete(task.id);
+    this.lastLines.failed(task);
+  }
+
+  finishLines(worker: WorkerId, first: LeaseId, count: number): void {
+    this.splitters.get(worker)?.finish(({ lease = -1 }) => lease >= first && lease < first + count);
   }
 
   workerLost(worker: WorkerId): void {
@@ -93,15 +92,9 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
     this.workerLost(worker);
   }
 
-  private printed(workerId: WorkerId, { taskId, attempt = 0, stream, text, at }: PrintedText): void {
+  private printed(workerId: WorkerId, { taskId, attempt = 0, lease, stream, text, at }: PrintedText): void {
     const line: LogLine = { workerId, taskId, stream, text, at };
-    const attempts = taskId === undefined ? undefined : this.lastLines.get(taskId);
-    if (attempts) {
-      attempts[attempt] ??= [];
-      const lines = attempts[attempt];
-      lines.push(line);
-      if (lines.length > LAST_LINES) lines.shift();
-    }
-    this.emit(line);
+    this.lastLines.add(line, attempt);
+    this.emit(line, { attempt, lease });
   }
 }

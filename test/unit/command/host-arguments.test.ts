@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { HOST_HELP } from '../../../src/command/host/host-help.js';
 import { describe, expect, it } from 'vitest';
 import { readArguments } from '../../../src/command/host/host-arguments.js';
+import { HOST_HELP } from '../../../src/command/host/host-help.js';
 import { UsageError } from '../../../src/runtime/node/command-line.js';
 
 const read = (line: string, env: { NATS_PASSWORD?: string } = {}) => readArguments(line.split(' '), env);
@@ -24,7 +24,11 @@ describe('the command of a host', () => {
       host: 'h1',
       size: 2,
       concurrency: 3,
-      slots: 9, labels: ['gpu', 'big'], recycle: { afterTasks: 7 }, logs: 'capture', board: { address: '::', port: 80 },
+      slots: 9,
+      labels: ['gpu', 'big'],
+      recycle: { afterTasks: 7 },
+      logs: 'capture',
+      board: { address: '::', port: 80 },
       resourceLimits: { maxOldGenerationSizeMb: 100 },
       isolation: 'process',
       setupData: { a: 1 },

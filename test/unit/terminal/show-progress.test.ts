@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { PoolStatus } from '../../../src/contract/pool-status.js';
 import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/terminal.js';
+import { WITH_HOSTS } from '../../support/host-status.js';
 
 const RUNNING: PoolStatus = {
   ...INITIAL_STATUS,
@@ -59,6 +60,14 @@ afterEach(() => {
 });
 
 describe('the board', () => {
+  it('shows hosts as it shows workers, and says if the storage is full', () => {
+    const to = terminal(120);
+    const { progress } = shown(to, {}, { ...WITH_HOSTS, storageFull: true });
+    vi.advanceTimersByTime(80);
+    expect(to.text()).toMatch(/storage full.*\n▅▅✖ {2}2 hosts: 2 busy, 1 lost {2}4 workers {2}2 in flight/);
+    progress.end();
+  });
+
   it('tells how far, who works and what went wrong, with a line of the user', () => {
     const to = terminal(120);
     const { progress } = shown(to, { unit: 'file', details: () => 'a line of mine' });
