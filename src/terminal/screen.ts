@@ -63,7 +63,10 @@ function terminal(screen: ProgressScreen, write: (text: string) => void): Surfac
       write(text);
       if (drawn.length > 0) draw(drawn);
     },
-    leave: () => update.done(),
+    leave() {
+      drawn = [];
+      update.done();
+    },
     clear: () => update.clear(),
   };
 }

@@ -92,7 +92,7 @@ describe('rearguard host', () => {
   });
 
   it.each([
-    ['keda.yaml', (text: string) => JSON.parse(/args: (.*)/.exec(text)?.[1] ?? '') as string[]],
+    ['keda.yaml', (text: string) => text.match(/--\w+=\S+/g) ?? []],
     [
       'rearguard-host@.service',
       (text: string) => /ExecStart=.* host (--name.*)/.exec(text.replaceAll('%i', 'primes'))?.[1]?.split(' ') ?? [],

@@ -16,12 +16,10 @@ spec:
           image: registry.example/primes:1
           command: [node, node_modules/.bin/rearguard, host]
           args:
-            [
-              "--name=primes",
-              "--worker=primes.worker.js",
-              "--connection=nats://nats:4222",
-              "--size=4",
-            ]
+            - --name=primes
+            - --worker=primes.worker.js
+            - --connection=nats://nats:4222
+            - --size=4
           resources:
             limits: { cpu: "4", memory: 1Gi }
 ---

@@ -60,6 +60,14 @@ afterEach(() => {
 });
 
 describe('the board', () => {
+  it('is not drawn again by a line that comes after its end', () => {
+    const to = terminal(120);
+    const { progress } = shown(to);
+    progress.end();
+    progress.log('late');
+    expect(to.text()).toMatch(/late\n$/);
+  });
+
   it('shows hosts as it shows workers, and says if the storage is full', () => {
     const to = terminal(120);
     const { progress } = shown(to, {}, { ...WITH_HOSTS, storageFull: true });
