@@ -24,7 +24,11 @@ const board = await serveBoard(run$, { port: 0, name: common.name });
 console.log(board.url);
 run$.subscribe({ error() {} });
 const hosts = [];
-for (const options of [{ host: 'alder', size: 4 }, { host: 'birch', size: 8 }, { host: 'cedar', size: 6, labels: ['gpu'] }]) {
+for (const options of [
+  { host: 'alder', size: 4 },
+  { host: 'birch', size: 8 },
+  { host: 'cedar', size: 6, labels: ['gpu'] },
+]) {
   hosts.push(serveWorkers({ ...common, ...options, worker }));
   await sleep(20_000);
 }
