@@ -11,7 +11,7 @@ const BENCHES = {
   processes: async () => (await import('./processes/index.mjs')).processes,
   status: async () => (await import('./status.mjs')).status,
   recycle: async () => (await import('./recycle.mjs')).recycle,
-  scale: async () => (await import('./scale.mjs')).scale,
+  scale: async () => (await import('./scale/index.mjs')).scale,
   short: async () => (await import('./short/index.mjs')).short,
   'slow-consumer': async () => (await import('./slow-consumer.mjs')).slowConsumer,
 };
