@@ -10,7 +10,7 @@ import { Simulation } from './simulation.mjs';
 
 /** A task takes from half to one and a half times this. */
 const TASK_MS = 4_000;
-const TASKS_PER_WORKER = 3;
+const TASKS_PER_WORKER = 2;
 const FEATURES = { ordered: true, key: (task) => task, timeout: 60_000, affinity: (task) => task % 1_000 };
 
 export async function scale(args) {
@@ -24,7 +24,7 @@ export async function scale(args) {
   const feature = oneOf('with', values.with, Object.keys(FEATURES));
   const options = feature && { [feature]: FEATURES[feature] };
   const simulation = new Simulation();
-  await simulate(simulation, 20, 64, options); // compiles what is measured below
+  await simulate(simulation, Math.min(hosts, 20), workers, options); // compiles what is measured below
   const run = { node: process.version, hosts, workers, ...(await simulate(simulation, hosts, workers, options)) };
   if (values.json) console.log(JSON.stringify(run, null, 2));
   else print(run);
@@ -41,7 +41,13 @@ async function simulate(simulation, hostCount, size, options) {
     return new Promise((resolve) => simulation.schedule(() => resolve(task), TASK_MS / 2 + ((task * 7919) % TASK_MS)));
   });
   const connection = simulation.timedConnection(nats);
-  const pool$ = natsPool({ connection, name: 'scale', scheduler: [...deliveries.keys()], ...options });
+  const pool$ = natsPool({
+    connection,
+    name: 'scale',
+    scheduler: [...deliveries.keys()],
+    resultCapacity: 2 * slots,
+    ...options,
+  });
   pool$.pause();
   pool$.subscribe({
     next(task) {
@@ -57,7 +63,6 @@ async function simulate(simulation, hostCount, size, options) {
     const [ms, done] = [simulation.controllerMs, seen.done];
     await act();
     phases.push({ what, unit, count: count ?? seen.done - done, ms: simulation.controllerMs - ms });
-    if (process.env.V) console.log(phases.at(-1), simulation.now, seen.begun, performance.now() | 0);
   };
   const hosts = Array.from({ length: hostCount }, (_, at) =>
     serveWorkers({ connection: nats, name: 'scale', host: `host-${at}`, worker, size }),

@@ -3,10 +3,16 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { asapScheduler, asyncScheduler, Subscription } from 'rxjs';
 import { Heap } from '../../dist/collections/heap.js';
 
+/** Unlike the time of a clock, it does not grow while other programs have the processor. */
+function processorMs() {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
+
 /** Takes over the schedulers of RxJS for the rest of the process. Its `TestScheduler` sorts all timers for each new one. */
 export class Simulation {
   now = 0;
-  /** Real time that the controller has worked. */
+  /** Processor time that the controller has used. */
   controllerMs = 0;
   #timers = new Heap(
     (a, b) => (a.at - b.at || a.serial - b.serial) < 0,
@@ -36,9 +42,9 @@ export class Simulation {
       }
       // First the promises of the solvers. What runs in the next turn is the controller, which reads its scheduler.
       await new Promise((resolve) => process.nextTick(resolve));
-      const before = performance.now();
+      const before = processorMs();
       await nextTurn();
-      this.controllerMs += performance.now() - before;
+      this.controllerMs += processorMs() - before;
     }
   }
 
@@ -46,9 +52,9 @@ export class Simulation {
   timed =
     (work) =>
     (...args) => {
-      const before = performance.now();
+      const before = processorMs();
       work(...args);
-      this.controllerMs += performance.now() - before;
+      this.controllerMs += processorMs() - before;
     };
 
   /** Returns a connection for the controller: all that the broker or a timer calls is timed. */

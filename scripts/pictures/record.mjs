@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { workerPool } from 'rearguard';
 import { natsPool } from 'rearguard/nats';
-import { filter, firstValueFrom, lastValueFrom, Subject, take, tap, toArray } from 'rxjs';
+import { filter, firstValueFrom, lastValueFrom, tap } from 'rxjs';
 import { startNatsServer, tie } from '../nats-server.mjs';
 
 const WORKER = new URL('recorded.worker.mjs', import.meta.url);
@@ -108,7 +108,6 @@ async function recordHosts({ tasks, hosts, killAfterMs, ackWait }) {
   const events = [];
   let begin = Date.now();
   const note = (event, details, now = Date.now()) => events.push({ ms: now - begin, event, ...details });
-  const ready = new Subject();
   const children = Array.from({ length: hosts }, (_, index) => {
     const host = index + 1;
     const child = spawn(process.execPath, [HOST, server.url], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -116,16 +115,15 @@ async function recordHosts({ tasks, hosts, killAfterMs, ackWait }) {
     createInterface({ input: child.stdout }).on('line', (line) => {
       const { now, event, task, worker } = JSON.parse(line);
       note(event, { task, host, worker: `${host}.${worker}` }, now);
-      if (event === 'worker:ready') ready.next(`${host}.${worker}`);
     });
-    return { child, exited: once(child, 'exit') };
+    return { child, exited: once(child, 'close') };
   });
-  const allReady = firstValueFrom(ready.pipe(take(hosts * 2), toArray()));
   const run$ = natsPool({
     connection: server.url,
     name: 'recorded',
     async *scheduler(from) {
-      const workers = (await allReady).sort();
+      await firstValueFrom(run$.status$.pipe(filter(({ workers }) => workers.length === hosts)));
+      const workers = children.flatMap((_, index) => [`${index + 1}.1`, `${index + 1}.2`]);
       begin = Date.now();
       events.length = 0;
       for (const worker of workers) {
