@@ -8,7 +8,6 @@ const LOT = 500;
 const CAPACITY = 2_000;
 
 export const bullmq = {
-  name: 'BullMQ',
   /** The fastest setting here. The function runs on the event loop. */
   tinySlots: 64,
   async open({ hosts, slots, ackWaitMs, ledger }) {
@@ -27,7 +26,8 @@ export const bullmq = {
       killHost: (host) => running[host].kill(),
       /** Delivers the result of every task once, with at most `CAPACITY` tasks in flight. */
       async solve(scheduler, onResult) {
-        const all = [...scheduler()];
+        const tasks = scheduler();
+        let next = tasks.next();
         const seen = new Set();
         run++;
         let given = 0;
@@ -36,8 +36,9 @@ export const bullmq = {
           const give = async () => {
             if (giving) return;
             giving = true;
-            while (given < all.length && given - seen.size <= CAPACITY - LOT) {
-              const lot = all.slice(given, given + LOT);
+            while (!next.done && given - seen.size <= CAPACITY - LOT) {
+              const lot = [];
+              for (; !next.done && lot.length < LOT; next = tasks.next()) lot.push(next.value);
               given += lot.length;
               await queue.addBulk(lot.map((data) => ({ name: 'task', data, opts: { jobId: `${run}-${data.n}` } })));
             }
@@ -47,7 +48,7 @@ export const bullmq = {
             if (seen.has(jobId)) return;
             seen.add(jobId);
             onResult(typeof returnvalue === 'string' ? JSON.parse(returnvalue) : returnvalue);
-            if (seen.size === all.length) resolve();
+            if (next.done && seen.size === given) resolve();
             else give().catch(reject);
           });
           give().catch(reject);

@@ -1,74 +1,111 @@
-// Compares rearguard on NATS JetStream with BullMQ on Redis in one run. Each host is a process of its own.
-//   npm run bench -- nats [--json] [--runs 3] [--tiny 60000] [--waits 3000] [--ack-wait 2000] [--only rearguard,bullmq]
+// Compares rearguard on NATS with the bare client, with BullMQ on Redis, or with another build. bench/README.md has the options.
 import { existsSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { findNatsServer, LEFT_OUT } from '../../scripts/nats-server.mjs';
 import { NO_REDIS, redisVersion } from '../../scripts/redis-server.mjs';
-import { redelivery, tiny, twentyMs } from './loads.mjs';
+import { bare } from './bare.mjs';
 import { printNats } from './print.mjs';
+import { rearguard } from './rearguard.mjs';
+import { rowsFor } from './rows.mjs';
 
 const ENGINES = {
+  rearguard: ({ delayMs }) => rearguard(fileURLToPath(new URL('../..', import.meta.url)), delayMs),
+  before: ({ before, delayMs }) => rearguard(resolve(before), delayMs),
+  bare: ({ delayMs }) => bare(delayMs),
   bullmq: async () => (await import('./bullmq.mjs')).bullmq,
-  rearguard: async () => (await import('./rearguard.mjs')).rearguard,
+};
+
+const OPTIONS = {
+  json: { type: 'boolean' },
+  rows: { type: 'string' },
+  only: { type: 'string' },
+  before: { type: 'string' },
+  runs: { type: 'string', default: '3' },
+  ms: { type: 'string', default: '1000' },
+  delay: { type: 'string', default: '0' },
+  'ack-wait': { type: 'string', default: '2000' },
 };
 
 export async function nats(args) {
-  const { values } = parseArgs({
-    args,
-    options: {
-      json: { type: 'boolean' },
-      runs: { type: 'string', default: '3' },
-      tiny: { type: 'string', default: '60000' },
-      waits: { type: 'string', default: '3000' },
-      'ack-wait': { type: 'string', default: '2000' },
-      only: { type: 'string', default: Object.keys(ENGINES).join() },
-    },
-  });
-  const only = values.only.split(',');
-  const numbers = {};
-  for (const name of ['runs', 'tiny', 'waits', 'ack-wait']) {
-    numbers[name] = Number(values[name]);
-    if (!Number.isSafeInteger(numbers[name]) || numbers[name] < 1)
-      return refuse(`--${name} must be a whole number from 1: got ${values[name]}`);
+  let chosen;
+  try {
+    chosen = choose(parseArgs({ args, options: OPTIONS }).values);
+  } catch (error) {
+    console.error(error.message);
+    process.exitCode = 2;
+    return;
   }
-  for (const name of only)
-    if (!Object.hasOwn(ENGINES, name)) return refuse(`--only: ${Object.keys(ENGINES).join()}: got ${name}`);
-  const server = findNatsServer({ ...process.env, NATS_URL: '' });
-  const redis = redisVersion();
-  if (only.includes('rearguard') && !server.bin) return refuse(LEFT_OUT);
-  if (only.includes('bullmq') && !redis) return refuse(`${NO_REDIS} (or --only rearguard)`);
-  if (only.includes('bullmq') && !existsSync(new URL('../node_modules/bullmq', import.meta.url)))
-    return refuse('BullMQ is not installed: npm ci --prefix bench (or --only rearguard)');
-
-  const ackWaitMs = numbers['ack-wait'];
-  const loads = {
-    tiny: (engine) => tiny(engine, { count: numbers.tiny }),
-    twentyMs: (engine) => twentyMs(engine, { count: numbers.waits }),
-    redelivery: (engine) => redelivery(engine, { ackWaitMs }),
-  };
-  // The engines take turns, so that a machine that slows down affects both.
+  const { facts, rows, only, json } = chosen;
   const figures = [];
-  const engines = await Promise.all(only.map((name) => ENGINES[name]()));
-  for (const [load, measure] of Object.entries(loads)) {
-    for (let run = 1; run <= numbers.runs; run++) {
-      for (const [index, engine] of engines.entries()) {
-        note(`${engine.name}: ${load}, run ${run} of ${numbers.runs}`);
-        figures.push({ engine: only[index], load, value: await measure(engine) });
+  for (const { name: row, measure, other } of rows) {
+    for (let run = 1; run <= facts.runs; run++) {
+      // The engines take turns, so that a machine that slows down affects both.
+      for (const engine of [other, 'rearguard'].filter((name) => only.includes(name))) {
+        note(`${engine}: ${row}, run ${run} of ${facts.runs}`);
+        figures.push({ engine, row, value: await measure(await ENGINES[engine](facts), facts, engine) });
       }
     }
   }
   note('');
-  const facts = { node: process.version, nats: server.version, redis, ackWaitMs, ...numbers };
-  if (values.json) return console.log(JSON.stringify({ ...facts, figures }, null, 2));
-  if (!printNats(facts, figures)) process.exitCode = 1;
+  if (json) console.log(JSON.stringify({ ...facts, figures }, null, 2));
+  else if (!printNats(facts, rows, figures)) process.exitCode = 1;
+}
+
+/** Checks the options, and that all is installed. */
+function choose(values) {
+  const whole = (name, least) => {
+    const number = Number(values[name]);
+    if (Number.isSafeInteger(number) && number >= least) return number;
+    throw new Error(`--${name} must be a whole number from ${least}: got ${values[name]}`);
+  };
+  const among = (option, names) =>
+    values[option]?.split(',').flatMap((word) => {
+      const found = names.filter((name) => name === word || name.startsWith(`${word}-`));
+      if (found.length === 0) throw new Error(`--${option} takes ${names.join(', ')}: got ${word}`);
+      return found;
+    }) ?? names;
+
+  const { before, json } = values;
+  const facts = {
+    node: process.version,
+    processors: availableParallelism(),
+    nats: findNatsServer({ ...process.env, NATS_URL: '' }).version,
+    redis: redisVersion(),
+    before,
+    runs: whole('runs', 1),
+    forMs: whole('ms', 100),
+    delayMs: whole('delay', 0),
+    ackWaitMs: whole('ack-wait', 500),
+  };
+  // The delay is not put in front of Redis.
+  const rivals = facts.delayMs > 0 ? ['bare'] : ['bare', 'bullmq'];
+  const only = among('only', ['rearguard', ...(before ? ['before'] : rivals)]);
+  const offered = rowsFor(facts).filter(({ others }) => !before || others.includes('before'));
+  const names = among(
+    'rows',
+    offered.map(({ name }) => name),
+  );
+  const rows = offered
+    .filter(({ name }) => names.includes(name))
+    .map((row) => ({ ...row, other: row.others.find((name) => only.includes(name)) }));
+  checkInstalled(facts, rows);
+  return { facts, rows, only, json };
+}
+
+function checkInstalled({ nats: server, redis, before }, rows) {
+  if (!server) throw new Error(LEFT_OUT);
+  if (before && !existsSync(resolve(before, 'dist/node/nats.js')))
+    throw new Error(`--before must be a checkout of rearguard that has been built: got ${before}`);
+  if (!rows.some(({ other }) => other === 'bullmq')) return;
+  if (!redis) throw new Error(`${NO_REDIS} (or --only rearguard,bare)`);
+  if (!existsSync(new URL('../node_modules/bullmq', import.meta.url)))
+    throw new Error('BullMQ is not installed: npm ci --prefix bench (or --only rearguard,bare)');
 }
 
 /** Shows on one line of the terminal what is being measured. */
 function note(text) {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[2K${text}`);
-}
-
-function refuse(why) {
-  console.error(why);
-  process.exitCode = 2;
 }

@@ -1,7 +1,7 @@
 // The ledger is a file to which the hosts of every engine append a line when a task begins. All times come from the machine's clock.
 import { appendFileSync, readFileSync } from 'node:fs';
 
-const now = () => performance.timeOrigin + performance.now();
+export const now = () => performance.timeOrigin + performance.now();
 
 export const begin = (ledger, host, n) => appendFileSync(ledger, `${host} ${n} ${now()}\n`);
 

@@ -1,7 +1,10 @@
-// A host of rearguard: a crew of threads that serves the run.
-import { serveWorkers } from '../../dist/node/nats.js';
+// A host of rearguard: a crew of threads that serves the runs. It reports each time that it begins to wait.
+import { distinctUntilChanged, filter, map } from 'rxjs';
+import { importBuilt } from './build.mjs';
 
-const { url, slots, host, ledger } = JSON.parse(process.argv[2]);
+const { build, url, slots, host, ledger } = JSON.parse(process.argv[2]);
+process.env.BENCH_BUILD = build;
+const { serveWorkers } = await importBuilt(build, 'nats');
 
 const serving = serveWorkers({
   connection: url,
@@ -11,8 +14,12 @@ const serving = serveWorkers({
   size: slots,
   setupData: { host, ledger },
 });
-serving.status$.subscribe(({ phase }) => {
-  if (phase === 'waiting' || phase === 'serving') process.send('ready');
-});
+serving.status$
+  .pipe(
+    map(({ phase }) => phase),
+    distinctUntilChanged(),
+    filter((phase) => phase === 'waiting'),
+  )
+  .subscribe(() => process.send('waiting'));
 await serving.closed;
 process.disconnect();

@@ -1,34 +1,55 @@
-// Runs rearguard on NATS JetStream with the default settings: one server, file storage.
-import { natsPool } from '../../dist/node/nats.js';
-import { startNatsServer } from '../../scripts/nats-server.mjs';
-import { startHost } from './host-process.mjs';
+// Runs a build of rearguard with the default settings: one server, file storage.
+import { EventEmitter, once } from 'node:events';
+import { PassThrough } from 'node:stream';
+import { importBuilt } from './build.mjs';
+import { openSite } from './site.mjs';
 
-const HOST = new URL('./rearguard-host.mjs', import.meta.url);
-
-export const rearguard = {
-  name: 'rearguard',
+export const rearguard = (build, delayMs) => ({
   /** One thread a host: the two hosts, the controller and the server share this machine's cores. */
   tinySlots: 1,
   async open({ hosts, slots, ackWaitMs, ledger }) {
-    const server = await startNatsServer();
-    const { url } = server;
+    const { natsPool, openNatsPool } = await importBuilt(build, 'nats');
+    const site = await openSite(delayMs);
+    const events = new EventEmitter();
     const running = await Promise.all(
-      Array.from({ length: hosts }, (_, host) => startHost(HOST, { url, slots, host, ledger })),
+      Array.from({ length: hosts }, (_, host) =>
+        site.start('rearguard-host.mjs', { build, slots, host, ledger }, () => events.emit('free')),
+      ),
     );
+    const options = { connection: site.url, name: 'bench', ackWait: ackWaitMs };
+    const solve = (scheduler, onResult) =>
+      natsPool({ ...options, scheduler: (_from) => scheduler() }).forEach(onResult);
+    let finish;
     return {
+      solve,
       killHost: (host) => running[host].kill(),
-      solve: (scheduler, onResult) =>
-        new Promise((resolve, reject) => {
-          const from = function* (first) {
-            for (const task of scheduler()) if (task.n >= first) yield task;
-          };
-          const pool$ = natsPool({ connection: url, name: 'bench', scheduler: from, ackWait: ackWaitMs });
-          pool$.subscribe({ next: onResult, error: reject, complete: resolve });
-        }),
+      hostFreed: () => once(events, 'free'),
+      request() {
+        const pool = openNatsPool(options);
+        finish = () => pool.close();
+        return (task) => pool.run(task);
+      },
+      stored() {
+        const tasks = new PassThrough({ objectMode: true });
+        const done = solve(
+          () => tasks,
+          () => events.emit('result'),
+        );
+        finish = () => tasks.end() && done;
+        return (task) => {
+          tasks.write(task);
+          return once(events, 'result');
+        };
+      },
+      async startController(run, onResult) {
+        const completed = once(events, 'completed');
+        const hear = (message) => (message === 'completed' ? events.emit(message) : onResult(message));
+        return { ...(await site.start('rearguard-controller.mjs', { build, ...run }, hear)), completed };
+      },
       async close() {
-        await Promise.all(running.map((host) => host.kill()));
-        await server.close();
+        await finish?.();
+        await site.close();
       },
     };
   },
-};
+});

@@ -1,8 +1,14 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { connect } from '@nats-io/transport-node';
 import { ConnectionError, natsPool, ServerVersionError, serveWorkers } from 'rearguard/nats';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { findNatsServer, freePorts, tie } from '../../scripts/nats-server.mjs';
+import type { Broker } from '../../src/contract/broker.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
+import { connectBroker, streamOf } from '../support/nats/broker.js';
 import { natsWorker, QUICK } from '../support/nats/runs.js';
 import { natsServer } from '../support/nats/server.js';
 
@@ -35,13 +41,79 @@ async function pretender(version: string): Promise<string> {
   return `nats://127.0.0.1:${(server.address() as { port: number }).port}`;
 }
 
+/** Expects that a controller and a host both fail with this message. */
+async function expectBothToFail(connection: Parameters<typeof connectBroker>[0], message: RegExp): Promise<void> {
+  const error = { name: 'ConnectionError', message: expect.stringMatching(message) };
+  await expect(lastValueFrom(natsPool({ connection, name: 'none', scheduler: () => [1] }))).rejects.toMatchObject(
+    error,
+  );
+  await expect(serveWorkers({ connection, name: 'none', worker: natsWorker, size: 1 }).closed).rejects.toMatchObject(
+    error,
+  );
+}
+
+it('a server without JetStream is refused', async () => {
+  const [port] = await freePorts(1);
+  const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });
+  const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
+  tie(child);
+  await expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/);
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+});
+
+describe('a user who may not do everything', () => {
+  const server = natsServer({
+    config: `accounts {
+      with { jetstream: enabled, users: [
+        { user: limited, password: p, permissions: { publish: { deny: ["test.>", "$JS.API.CONSUMER.>"] }, subscribe: { deny: "test.>" } } }
+        { user: deaf, password: p, permissions: { subscribe: { deny: "_INBOX.>" } } }
+      ] }
+      without { users: [{ user: plain, password: p }] }
+    }`,
+  });
+  const as = (user: string) => ({ servers: server().url, user, pass: 'p' });
+
+  it.each<[string, (broker: Broker) => unknown]>([
+    ['cannot publish to test.a', (broker) => broker.publish('test.a', new Uint8Array(1))],
+    ['cannot subscribe to test.a', (broker) => broker.subscribe('test.a', () => undefined)],
+    ['cannot read the stream a', (broker) => streamOf(broker, 'a').follow(1)],
+  ])('is told: %s', async (message, act) => {
+    const { broker, failure } = connectBroker(as('limited'));
+    act(await broker);
+    expect(await failure).toMatchObject({ message: expect.stringMatching(`^${message}: .*check the permissions`) });
+  });
+
+  it('is told that a request was refused, but not what others on the connection were refused', async () => {
+    const nc = await connect(as('limited'));
+    const { broker, failure } = connectBroker(nc);
+    const stream = streamOf(await broker, 'a');
+    nc.publish('test.other');
+    expect(await Promise.race([failure, stream.append().catch((fault) => fault)])).toMatchObject({ kind: 'refused' });
+    await nc.close();
+  });
+
+  it('is told of inboxPrefix', () => expectBothToFail(as('deaf'), /set inboxPrefix/));
+
+  it('is told that the account has no JetStream', async () => {
+    const pool$ = natsPool({ connection: as('plain'), name: 'none', scheduler: () => [1] });
+    await expect(lastValueFrom(pool$)).rejects.toThrow(/JetStream not enabled for account/i);
+  });
+
+  it('is told that the server has no TLS', () =>
+    expectBothToFail({ ...as('limited'), tls: {} }, /the server offers no TLS/));
+});
+
 describe('a server that loses tasks', () => {
   it('is refused by the controller, with its version and what is needed', async () => {
     const connection = await pretender('2.9.10');
     const pool$ = natsPool<number, number>({ connection, name: 'old', scheduler: () => [1] });
     const error = await lastValueFrom(pool$).catch((error: unknown) => error);
     expect(error).toBeInstanceOf(ServerVersionError);
-    expect(error).toMatchObject({ version: '2.9.10', message: expect.stringContaining('use 2.10.27 or later') });
+    expect(error).toMatchObject({
+      version: '2.9.10',
+      message: expect.stringContaining('use 2.10.27 or later (tested: 2.10.27 to 2.15)'),
+    });
   });
 
   it('is refused by a host', async () => {
@@ -77,7 +149,7 @@ describe('two controllers of one run', () => {
     const results: number[] = [];
     const take = (n: number): void => void results.push(n);
     await Promise.all([1, 2].map(() => natsPool<number, number>({ ...options, scheduler: numbers }).forEach(take)));
-    await host.closed;
+    await host.close();
     expect(results.sort((a, b) => a - b)).toEqual(numbers(0));
   });
 });

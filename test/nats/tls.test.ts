@@ -32,14 +32,20 @@ describe('over TLS with a CA of its own', () => {
     const host = serveWorkers({ connection, name: 'secret', worker: fixture('any.worker.mjs'), size: 1 });
     const pool$ = natsPool({ connection, name: 'secret', scheduler: (from) => [{ do: 'echo', value: 7 }].slice(from) });
     expect(await lastValueFrom(pool$.pipe(toArray()))).toEqual([7]);
-    await host.closed;
+    await host.close();
+  });
+
+  it('names a CA file that is missing', async () => {
+    const connection = { servers: `localhost:${server().port}`, tls: { caFile: join(folder, 'gone.pem') } };
+    const host = serveWorkers({ connection, name: 'secret', worker: fixture('any.worker.mjs'), size: 1 });
+    await expect(host.closed).rejects.toThrow(/a file for TLS cannot be read; check tls\.caFile.*gone\.pem/);
   });
 
   it('does not trust a server that the CA does not know', async () => {
     const pool$ = natsPool({ connection: server().url, name: 'secret', scheduler: () => [] });
     await expect(lastValueFrom(pool$.pipe(toArray()))).rejects.toMatchObject({
       name: 'ConnectionError',
-      message: expect.stringContaining(`127.0.0.1:${server().port}`),
+      message: expect.stringContaining(`127.0.0.1:${server().port}: TLS has failed`),
     });
   });
 });

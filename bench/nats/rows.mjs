@@ -1,0 +1,99 @@
+// What is measured, beside whom, and the targets. A load returns one figure, or several by name: then a line names its `part`.
+import { latency, payload, redelivery, takeover, tiny, turnaround, twentyMs } from './loads.mjs';
+
+const digits =
+  (count, unit = '') =>
+  (value) =>
+    value.toLocaleString('en', { minimumFractionDigits: count, maximumFractionDigits: count }) + unit;
+const wholeMs = digits(0, ' ms');
+const fineMs = digits(3, ' ms');
+
+const atLeastTimes = (times) => ({ text: `≥ ${times} ×`, ratio: (ratio) => ratio >= times });
+const atMostTimes = (times) => ({ text: `≤ ${times} ×`, ratio: (ratio) => ratio <= times });
+const atMostMs = (ms) => ({ text: `≤ ${wholeMs(ms)}`, value: (value) => value <= ms });
+
+const payloadRow = (size, bytes, times, more = []) => ({
+  name: `payload-${size.replace(' ', '')}`,
+  others: ['bare', ...more],
+  measure: (engine, settings) => payload(engine, settings, bytes),
+  lines: [{ what: `tasks and results of ${size}`, shown: digits(1, ' MB/s'), target: atLeastTimes(times) }],
+});
+
+async function calls(engine, settings, name) {
+  const request = await latency(engine, settings, 'request');
+  return { request, publishes: name === 'bare' ? await latency(engine, settings, 'twoPublishes') : request };
+}
+
+export const rowsFor = ({ ackWaitMs }) => [
+  {
+    name: 'tiny',
+    others: ['bullmq', 'before'],
+    measure: tiny,
+    lines: [{ what: 'empty tasks per second', shown: digits(0), target: atLeastTimes(10) }],
+  },
+  {
+    name: '20ms',
+    others: ['bullmq'],
+    measure: twentyMs,
+    lines: [
+      {
+        what: 'tasks of 20 ms: busy time of the slots',
+        shown: (share) => `${(share * 100).toFixed(1)} %`,
+        target: { text: '≥ 95 %', value: (share) => share >= 0.95 },
+      },
+    ],
+  },
+  {
+    name: 'kill-host',
+    others: ['bullmq'],
+    measure: redelivery,
+    lines: [
+      {
+        what: 'killed host → its last task has\nbegun elsewhere, worst run',
+        shown: wholeMs,
+        worst: true,
+        target: atMostMs(1.1 * ackWaitMs),
+      },
+    ],
+  },
+  payloadRow('1 kB', 1_000, 4),
+  payloadRow('64 kB', 64_000, 0.9, ['before']),
+  payloadRow('500 kB', 500_000, 0.7),
+  payloadRow('600 kB', 600_000, 0.7),
+  payloadRow('8 MB', 8_000_000, 0.7),
+  {
+    name: 'run',
+    others: ['bare'],
+    measure: calls,
+    lines: [
+      { what: 'run p50, beside a request and its answer', part: 'request', shown: fineMs, target: atMostTimes(1.3) },
+      { what: 'run p50, beside two JetStream publishes', part: 'publishes', shown: fineMs, target: atMostTimes(1.3) },
+    ],
+  },
+  {
+    name: 'idle',
+    others: ['before'],
+    measure: (engine, settings) => latency(engine, settings, 'stored'),
+    lines: [{ what: 'one task of natsPool to an idle host, p50', shown: fineMs }],
+  },
+  {
+    name: 'turnaround',
+    others: [],
+    measure: turnaround,
+    lines: [
+      { what: 'start → first result', part: 'first', shown: wholeMs, target: atMostMs(100) },
+      { what: 'last result → host is free', part: 'free', shown: wholeMs, target: atMostMs(100) },
+    ],
+  },
+  {
+    name: 'kill-controller',
+    others: ['before'],
+    measure: takeover,
+    lines: [
+      { what: 'killed controller → next result', part: 'resumed', shown: wholeMs },
+      { what: 'killed controller → end of the run', part: 'ended', shown: wholeMs },
+      { what: 'killed controller: tasks run again', part: 'ranAgain', shown: digits(0) },
+      { what: 'killed controller: results delivered again', part: 'cameAgain', shown: digits(0) },
+    ],
+  },
+];
