@@ -1,93 +1,183 @@
-import type { MemberState } from '../../contract/quorum.js';
-import type { HostReport } from '../store/host-board.js';
+import type { SchedulerLike } from 'rxjs';
+import type { Broker } from '../../contract/broker.js';
+import { describeThrown } from '../../errors/describe-thrown.js';
+import { Channel } from '../protocol/channel.js';
+import type { ControllerNotice, HostNotice, Parting, Terms, UpMessage } from '../protocol/messages.js';
+import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
+import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
+import { Timers } from '../protocol/timers.js';
+import { RemoteHost } from './remote-host.js';
 
-/** A host, as the controller sees it. */
-export interface Host {
-  readonly id: string;
-  /** Position in the order of arrival, from 1. */
-  readonly number: number;
-  report: HostReport;
-  state: MemberState;
-  heardAt: number;
+/** So many ended sessions are remembered, so that a late packet does not begin one again. */
+const REMEMBERED = 10_000;
+
+export interface RegistryConfig {
+  readonly broker: Broker;
+  readonly clock: SchedulerLike;
+  readonly pool: string;
+  readonly terms: Terms;
+  readonly hostTimeout: number;
+  /** False while the silence of a host proves nothing. */
+  canJudge(): boolean;
+  receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void;
+  changed(host: RemoteHost): void;
+  /** The session has ended: by a loss for this reason, or in order. */
+  ended(host: RemoteHost, reason: string | undefined): void;
 }
 
-/** Events about hosts that join, change their state or leave. */
-export interface RegistryEvents {
-  joined(host: Host): void;
-  changed(host: Host): void;
-  left(host: Host): void;
-}
-
-/** A host is removed after being silent for this many timeouts. */
-const REMOVE_AFTER_TIMEOUTS = 10;
-
-/**
- * The hosts of a run. A host counts as lost when it was silent for too long by the controller's own clock, because the server does not report entries that expire.
- * This does not affect its tasks: the server decides when they are given to other hosts.
- */
+/** Invites hosts, keeps a session with each, and notices when one falls silent. */
 export class HostRegistry {
-  readonly hosts: Map<string, Host> = new Map();
+  /** By the id of the host. */
+  readonly hosts: Map<string, RemoteHost> = new Map();
+  private readonly sessions = new Map<string, RemoteHost>();
+  private readonly expired = new Set<string>();
+  private readonly config: RegistryConfig;
+  private readonly timers: Timers;
   private arrivals = 0;
-  private readonly timeoutMs: number;
-  private readonly events: RegistryEvents;
+  private farewell: { readonly parting: Parting; done: (() => void) | undefined } | undefined;
 
-  constructor(timeoutMs: number, events: RegistryEvents) {
-    this.timeoutMs = timeoutMs;
-    this.events = events;
+  constructor(config: RegistryConfig) {
+    const { broker, clock, pool, terms } = config;
+    this.config = config;
+    this.timers = new Timers(clock);
+    const listener = packetListener<HostNotice>(
+      (notice) => this.noticed(notice),
+      (packet) => this.receive(packet, 0),
+    );
+    broker.subscribe(allControllers(pool), listener);
+    broker.subscribe(oneController(pool, terms.controller), listener);
+    this.timers.every(terms.heartbeatMs, () => this.tick());
+    this.announce();
   }
 
-  update(id: string, report: HostReport, at: number): void {
-    const known = this.hosts.get(id);
-    if (known) {
-      known.report = report;
-      known.heardAt = at;
-      this.setState(known, report.state);
+  /** Takes a packet of a host, with its position if it came through a stream. */
+  receive(packet: Packet, position: number): void {
+    this.heardFrom(packet.session, position > 0)?.channel.receive(packet, position);
+  }
+
+  reconnected(): void {
+    // Hosts need time to reconnect, too.
+    for (const host of this.hosts.values()) host.silentMs = 0;
+    this.announce();
+  }
+
+  /** Says goodbye, and calls `done` when each host has answered or fallen silent. */
+  part(parting: Parting, done: () => void): void {
+    this.farewell = { parting, done };
+    this.announce();
+    for (const host of [...this.hosts.values()]) {
+      host.channel.close();
+      host.phase = 'stopping';
+      host.report();
+      if (host.isOverdue) this.end(host, 'went away');
+    }
+    this.finishIfAlone();
+  }
+
+  /** Waits for no host any more. */
+  abandon(): void {
+    for (const host of [...this.hosts.values()]) this.end(host, undefined);
+  }
+
+  end(host: RemoteHost, reason: string | undefined): void {
+    if (!this.sessions.delete(host.session)) return;
+    this.hosts.delete(host.hostId);
+    this.expired.add(host.session);
+    if (this.expired.size > REMEMBERED) this.expired.delete(this.expired.values().next().value as string);
+    if (reason !== undefined) this.tellExpired(host.session);
+    host.channel.close();
+    this.config.ended(host, reason);
+    this.finishIfAlone();
+  }
+
+  private finishIfAlone(): void {
+    const done = this.farewell?.done;
+    if (!this.farewell || !done || this.hosts.size > 0) return;
+    this.farewell.done = undefined;
+    this.timers.stop();
+    done();
+  }
+
+  private announce(subject = allHosts(this.config.pool)): void {
+    const { terms, broker, canJudge } = this.config;
+    const parting = this.farewell?.parting;
+    if (parting) broker.publish(subject, writeNotice<ControllerNotice>({ type: 'part', terms, parting }));
+    else if (canJudge()) broker.publish(subject, writeNotice<ControllerNotice>({ type: 'invite', terms }));
+  }
+
+  private tellExpired(session: string): void {
+    const { broker, pool } = this.config;
+    // Tasks that are kept for the next controller must go on.
+    if (this.farewell) return;
+    broker.publish(
+      oneHost(pool, parseSessionId(session).hostId),
+      writeNotice<ControllerNotice>({ type: 'expired', session }),
+    );
+  }
+
+  private noticed(notice: HostNotice): void {
+    if (notice.type === 'available') {
+      if (!this.farewell) this.announce(oneHost(this.config.pool, notice.hostId));
       return;
     }
-    const host: Host = { id, number: ++this.arrivals, report, state: report.state, heardAt: at };
-    this.hosts.set(id, host);
-    this.events.joined(host);
-  }
-
-  /** Removes a host. */
-  remove(id: string): void {
-    const host = this.hosts.get(id);
-    if (!host) return;
-    this.hosts.delete(id);
-    this.events.left(host);
-  }
-
-  /** Marks silent hosts as lost, and removes those that were silent for much longer. */
-  checkTimeouts(at: number): void {
-    for (const host of [...this.hosts.values()]) {
-      const silent = at - host.heardAt;
-      if (silent > this.timeoutMs * REMOVE_AFTER_TIMEOUTS) this.remove(host.id);
-      else if (silent > this.timeoutMs && host.state !== 'stopped') this.setState(host, 'lost');
+    if (notice.type === 'parted') {
+      const host = this.sessions.get(notice.session);
+      if (host) this.end(host, this.farewell ? undefined : 'gave up its tasks');
+      return;
     }
+    const host = this.heardFrom(notice.session, false);
+    if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
+    const { room, isStorageFull, details } = notice;
+    Object.assign(host, { room, isStorageFull, details, mayYield: true });
+    this.config.changed(host);
   }
 
-  /** Restarts the timeout of every host, because no report could arrive while the server was unreachable. */
-  resetSilence(at: number): void {
-    for (const host of this.hosts.values()) host.heardAt = at;
+  private heardFrom(session: string, isStored: boolean): RemoteHost | undefined {
+    const host = this.sessions.get(session) ?? this.begin(session, isStored);
+    if (!host) return undefined;
+    host.silentMs = 0;
+    if (host.isOverdue) this.setOverdue(host, false);
+    return host;
   }
 
-  /** Slots of all hosts that are not lost. */
-  get slots(): number {
-    let slots = 0;
-    for (const { state, report } of this.hosts.values()) if (state !== 'lost') slots += report.slots;
-    return slots;
+  private begin(session: string, isStored: boolean): RemoteHost | undefined {
+    if (this.farewell || this.expired.has(session)) return undefined;
+    const { broker, clock, pool, terms } = this.config;
+    const { hostId } = parseSessionId(session);
+    const before = this.hosts.get(hostId);
+    // What the host has stored in its last session must be read first.
+    if (before && terms.run && !isStored) return void Object.assign(before, { silentMs: 0 });
+    if (before) this.end(before, terms.run ? undefined : 'gave up its tasks');
+    if (this.farewell) return undefined;
+    const channel: RemoteHost['channel'] = new Channel({
+      broker,
+      clock,
+      session,
+      subject: oneHost(pool, hostId),
+      receive: (message, bytes, position) => this.config.receive(host, message, bytes, position),
+      unreadable: (error) => this.end(host, `sent a message that cannot be read (${describeThrown(error)})`),
+    });
+    const host = new RemoteHost(++this.arrivals, session, hostId, channel);
+    channel.open();
+    this.sessions.set(session, host);
+    this.hosts.set(hostId, host);
+    return host;
   }
 
-  /** Tasks held by all hosts that are not lost. */
-  get held(): number {
-    let held = 0;
-    for (const { state, report } of this.hosts.values()) if (state !== 'lost') held += report.held;
-    return held;
+  private setOverdue(host: RemoteHost, isOverdue: boolean): void {
+    host.isOverdue = isOverdue;
+    host.report();
+    this.config.changed(host);
   }
 
-  private setState(host: Host, state: MemberState): void {
-    if (host.state === state) return;
-    host.state = state;
-    this.events.changed(host);
+  private tick(): void {
+    const { terms, hostTimeout, canJudge } = this.config;
+    this.announce();
+    if (!this.farewell && !canJudge()) return;
+    for (const host of [...this.hosts.values()]) {
+      host.silentMs += terms.heartbeatMs;
+      if (host.silentMs >= (this.farewell ? hostTimeout : terms.ackWait)) this.end(host, 'went away');
+      else if (host.silentMs >= hostTimeout && !host.isOverdue) this.setOverdue(host, true);
+    }
   }
 }

@@ -1,0 +1,240 @@
+import { assemblePool } from '../../compose/create-pool.js';
+import type { Broker, Connector } from '../../contract/broker.js';
+import type { PoolStatus } from '../../contract/pool-status.js';
+import type { WorkerId } from '../../contract/task.js';
+import { RearguardError } from '../../errors/error-classes.js';
+import type { PoolEngine } from '../../pool/pool-engine.js';
+import type { PoolCrew } from '../../pool/pool-types.js';
+import { withText } from '../../pool/status/status-text.js';
+import { ThroughputMeter } from '../../pool/status/throughput.js';
+import type { DownFrame } from '../../wire/worker-frames.js';
+import type { CheckedController } from '../options/check-nats-options.js';
+import { encode } from '../protocol/codec.js';
+import type { Joined, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
+import { HostRegistry } from './host-registry.js';
+import type { JournalPort } from './journal-port.js';
+import type { RemoteHost } from './remote-host.js';
+import { RemoteSlots } from './remote-slots.js';
+
+/** Signs of life within the shortest time limit. */
+const HEARTBEATS = 6;
+/** So many lost hosts stay in the status. */
+const SHOWN_LOST = 8;
+
+/** What leads a crew: it decides when hosts are invited, and when the connection may be closed. */
+export interface CrewLeader {
+  readonly journal?: JournalPort;
+  connected(broker: Broker): void;
+  /** The pool needs no workers any more. Called once. */
+  stopped(): void;
+  failed(error: unknown): void;
+}
+
+/** The crew of a controller: the workers of hosts, which come and go by themselves. */
+export class RemoteCrew implements PoolCrew {
+  readonly id: string;
+  readonly engine: PoolEngine;
+  registry: HostRegistry | undefined;
+  isStopping = false;
+  /** True once the connection is closed. */
+  isEmpty = false;
+  private readonly options: CheckedController;
+  private readonly connector: Connector;
+  private readonly leader: CrewLeader;
+  private readonly slots: RemoteSlots;
+  private readonly disconnect: (done: () => void) => void;
+  private readonly shown = new Set<RemoteHost>();
+  private readonly broadcasts: unknown[] = [];
+  private readonly meter: ThroughputMeter;
+  private lostWorkers = 0;
+  /** The worker that was lost last. All its slots report it. */
+  private lastLost = '';
+  private isInHaste = false;
+  private isParting = false;
+  private isClosing = false;
+
+  constructor(options: CheckedController, connector: Connector, leader: CrewLeader) {
+    const { clock } = connector;
+    this.options = options;
+    this.connector = connector;
+    this.leader = leader;
+    this.id = connector.uniqueId();
+    this.meter = new ThroughputMeter(clock.now(), 1);
+    this.engine = assemblePool(options, clock, () => this);
+    this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now());
+    this.disconnect = connector.connect({
+      role: 'controller',
+      pool: options.name,
+      name: this.id,
+      connected: (broker) => leader.connected(broker),
+      reconnected: () => this.registry?.reconnected(),
+      failed: (error) => {
+        leader.failed(error);
+        this.terminate();
+      },
+    });
+  }
+
+  /** Begins to look for hosts. */
+  invite(broker: Broker, run?: StoredRun, isLeading: () => boolean = () => true): HostRegistry {
+    const { name: pool, ackWait, hostTimeout, grace, stopTimeout, logs } = this.options;
+    const heartbeatMs = Math.min(ackWait, hostTimeout, 3_000) / HEARTBEATS;
+    this.registry = new HostRegistry({
+      broker,
+      clock: this.connector.clock,
+      pool,
+      terms: { controller: this.id, heartbeatMs, ackWait, grace, stopTimeout, wantsLogs: logs === 'capture', run },
+      hostTimeout,
+      canJudge: () => broker.isConnected && isLeading(),
+      receive: (...message) => this.receive(...message),
+      changed: (host) => {
+        this.slots.placement.changed(host);
+        this.slots.placement.rebalance();
+        this.engine.changed();
+      },
+      ended: (host, reason) => this.ended(host, reason),
+    });
+    return this.registry;
+  }
+
+  /** Says goodbye to the hosts. */
+  part(parting: Parting, done: () => void): void {
+    this.isParting = true;
+    if (!this.registry) return done();
+    this.registry.part(parting, done);
+    if (this.isInHaste) this.registry.abandon();
+  }
+
+  /** Closes the connection, which lets the pool end. */
+  close(): void {
+    if (this.isClosing) return;
+    this.isClosing = true;
+    this.disconnect(() => {
+      this.isEmpty = true;
+      this.engine.changed();
+    });
+  }
+
+  get size(): number {
+    const workers = [...(this.registry?.hosts.values() ?? [])].flatMap(({ details }) => details.workers);
+    return workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
+  }
+
+  describe(status: PoolStatus): PoolStatus {
+    const hosts = [...this.shown].map(({ number: id, name, state, tasks, busyMs, details: host }) => ({
+      id,
+      name,
+      state,
+      tasks,
+      busyMs,
+      host,
+    }));
+    const { workers, utilization } = this.meter.read({ ...status, workers: hosts }, this.connector.clock.now());
+    const { lostWorkers, leader } = this;
+    return withText({ ...status, workers, utilization, lostWorkers, ...leader.journal?.describe(status) });
+  }
+
+  send(slot: WorkerId, frame: DownFrame): void {
+    this.slots.send(slot, frame);
+  }
+
+  revokeUnstarted(slot: WorkerId, count: number): undefined {
+    this.slots.send(slot, { type: 'return', count });
+  }
+
+  broadcast(message: unknown): void {
+    // Throws now, and not when a host joins.
+    encode(message);
+    this.broadcasts.push(message);
+    for (const { channel } of this.shown) channel.send({ type: 'broadcast', message });
+  }
+
+  profile(): never {
+    throw new RearguardError(
+      'workers on other machines cannot be profiled from here: start their host with --cpu-prof',
+    );
+  }
+
+  stop(): void {
+    if (this.isStopping) return;
+    this.isStopping = true;
+    this.leader.stopped();
+  }
+
+  terminate(): void {
+    this.isInHaste = true;
+    if (this.isParting) this.registry?.abandon();
+  }
+
+  private receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void {
+    const { slots } = this;
+    switch (message.type) {
+      case 'joined':
+        return this.joined(host, message);
+      case 'log':
+        return this.engine.logs$.next(message.line);
+      case 'leaving':
+        host.phase = 'leaving';
+        return slots.retire(host);
+      case 'left':
+        return this.registry?.end(host, undefined);
+      case 'lost':
+        if (this.lastLost !== `${host.number} ${message.worker}`) this.lostWorkers++;
+        this.lastLost = `${host.number} ${message.worker}`;
+        slots.lost(host, message);
+        break;
+      default:
+        slots.answered(host, this.leader.journal?.answered(message, bytes, position) ?? message);
+    }
+    host.report();
+    slots.placement.rebalance();
+  }
+
+  private joined(host: RemoteHost, { name, details, offer, inherited }: Joined): void {
+    const { engine, leader } = this;
+    for (const other of this.shown) if (other.phase === 'lost' && other.name === name) this.hide(other);
+    Object.assign(host, { name, details });
+    this.shown.add(host);
+    for (const message of this.broadcasts) host.channel.send({ type: 'broadcast', message });
+    host.member = engine.stages.membership.addHost(name);
+    host.report();
+    engine.offered(offer);
+    const admitted = (): void => {
+      if (host.phase === 'serving') this.slots.add(host, details.slots);
+    };
+    if (leader.journal) leader.journal.admit(host.hostId, inherited, admitted);
+    else admitted();
+  }
+
+  private ended(host: RemoteHost, reason: string | undefined): void {
+    host.phase = reason === undefined ? 'stopped' : 'lost';
+    host.details = { ...host.details, held: 0, oldestMs: 0 };
+    if (reason !== undefined) this.lostWorkers++;
+    this.slots.hostGone(host, reason);
+    host.report();
+    if (!this.isParting) {
+      this.leader.journal?.hostGone(host.hostId);
+      const lost = [...this.shown].filter(({ phase }) => phase === 'lost');
+      for (const each of reason === undefined ? [host] : lost.slice(0, -SHOWN_LOST)) this.hide(each);
+    }
+    this.engine.changed();
+  }
+
+  private hide(host: RemoteHost): void {
+    this.shown.delete(host);
+    host.member?.leave();
+  }
+}
+
+/** Opens a pool on the hosts that stores nothing on the server. */
+export function openRemotePool(options: CheckedController, connector: Connector): PoolEngine {
+  const crew: RemoteCrew = new RemoteCrew(options, connector, {
+    connected: (broker) => crew.invite(broker),
+    stopped: () => crew.part({ how: 'over' }, () => crew.close()),
+    failed(error) {
+      crew.engine.failAll(error);
+      crew.engine.terminate(error, true, () => undefined);
+    },
+  });
+  return crew.engine;
+}

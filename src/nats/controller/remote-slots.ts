@@ -1,0 +1,197 @@
+import type { FailedAttempt } from '../../contract/outcome.js';
+import type { LeaseId, Task, WorkerId } from '../../contract/task.js';
+import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import { taskOf } from '../../dispatch/plan/model/leases.js';
+import type { Loss } from '../../link/link.js';
+import type { PoolEngine } from '../../pool/pool-engine.js';
+import { decodeError } from '../../wire/decode-registered-error.js';
+import type { DownFrame, TasksFrame } from '../../wire/worker-frames.js';
+import type { Answer, SlotLost } from '../protocol/messages.js';
+import { batchMessage, LOST_WITH_HOST } from './batch-message.js';
+import type { JournalPort } from './journal-port.js';
+import type { RemoteHost } from './remote-host.js';
+import { SlotPlacement } from './slot-placement.js';
+
+/** Shows each slot of a host to the dispatcher as a worker that runs one task at a time. */
+export class RemoteSlots {
+  readonly placement: SlotPlacement = new SlotPlacement();
+  private readonly engine: PoolEngine;
+  private readonly dispatcher: Dispatcher;
+  private readonly journal: JournalPort | undefined;
+  private readonly now: () => number;
+  /** Number of unanswered tasks of each slot that has any. */
+  private readonly inHand = new Map<WorkerId, number>();
+  /** The host whose message is being handled. */
+  private speaker: string | undefined;
+
+  constructor(engine: PoolEngine, journal: JournalPort | undefined, now: () => number) {
+    this.engine = engine;
+    this.dispatcher = engine.stages.dispatcher;
+    this.journal = journal;
+    this.now = now;
+    const sign = (_: Task, last: FailedAttempt): void => this.sign(last);
+    engine.observe({ failed: sign, retried: sign });
+  }
+
+  add(host: RemoteHost, count: number): void {
+    const { dispatcher, placement } = this;
+    dispatcher.together(() => {
+      this.resize(count);
+      for (let made = 0; made < count; made++) {
+        const worker = placement.add(host);
+        this.engine.stages.observers.workerReady(worker);
+        dispatcher.apply({ type: 'worker-ready', worker, labels: host.details.labels });
+      }
+    });
+  }
+
+  retire(host: RemoteHost): void {
+    this.placement.changed(host);
+    this.dispatcher.together(() => {
+      for (const worker of host.slots) this.dispatcher.apply({ type: 'worker-retiring', worker });
+    });
+  }
+
+  /** Throws, and sends nothing, if a task cannot travel. */
+  send(slot: WorkerId, frame: DownFrame): void {
+    if (frame.type === 'tasks') return this.sendTasks(slot, frame);
+    const channel = this.placement.hostOf(slot)?.channel;
+    const { workers, totals, stopTimeout } = this.dispatcher.state;
+    if (frame.type === 'credit' || frame.type === 'return') channel?.send({ ...frame, slot });
+    if (frame.type !== 'abort' || (this.journal?.keepsTasks() && totals.unsettled === 0)) return;
+    const graceMs = workers.get(slot)?.abandoned.get(frame.leases[0] as LeaseId)?.graceMs ?? stopTimeout;
+    try {
+      channel?.send({ ...frame, slot, graceMs });
+    } catch {
+      channel?.send({ ...frame, slot, graceMs, reason: [{ kind: 'value', value: 'the task was cancelled' }] });
+    }
+  }
+
+  answered(host: RemoteHost, answer: Answer): void {
+    const { slot } = answer;
+    // The answer to a request for tasks may come after an idle slot has moved to another host.
+    if (!this.placement.hostOf(slot)) return;
+    this.speaker = host.name;
+    if (answer.type === 'timed-out') this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now());
+    else if (answer.type === 'frame') {
+      const { frame } = answer;
+      if (frame.type === 'returned') this.count(slot, -frame.leases.length);
+      else if (frame.type === 'outcomes') {
+        this.count(slot, -frame.values.length);
+        host.tasks += frame.values.length;
+        host.busyMs += frame.ranMs;
+      }
+      this.engine.workers.frame(slot, frame);
+    }
+    this.speaker = undefined;
+  }
+
+  /** Replaces a slot whose worker is gone. */
+  lost(host: RemoteHost, { slot, loss, running }: SlotLost): void {
+    host.channel.send({ type: 'forget', slot });
+    if (this.placement.hostOf(slot) !== host) return;
+    const held = this.held(slot);
+    // The host has aborted them, and they may have begun.
+    const isSpent = loss.forced && !running && held.some(([, task]) => this.maxAttempts(task) === 1);
+    const told = { ...loss, cause: loss.cause && decodeError(loss.cause), forced: loss.forced && !isSpent };
+    this.remove(host, [slot], told, () => (isSpent ? held.map(([lease]) => lease) : running));
+    if (host.phase === 'serving') this.add(host, 1);
+  }
+
+  /** Removes the slots of a host that was lost for this reason, or has left in order. */
+  hostGone(host: RemoteHost, reason: string | undefined): void {
+    const loss = {
+      reason: `${LOST_WITH_HOST}${reason}`,
+      exitCode: undefined,
+      cause: undefined,
+      atStart: false,
+      forced: false,
+    };
+    this.remove(host, host.slots, reason === undefined ? undefined : loss, (slot) => this.blame(slot));
+  }
+
+  /**
+   * Charges a lost host to every task of a slot, because any may have begun. Returns those that become suspects, and so
+   * run alone: a batch of tiny tasks does so only for its last attempt.
+   */
+  private blame(slot: WorkerId): LeaseId[] {
+    const held = this.held(slot);
+    const isBatch = held.length > 1 && !this.dispatcher.state.windows;
+    return held.flatMap(([lease, task]) => {
+      if (!isBatch || task.several || task.losses + 2 >= this.maxAttempts(task)) return lease;
+      task.losses++;
+      task.attempts++;
+      return [];
+    });
+  }
+
+  private remove(
+    host: RemoteHost,
+    slots: readonly WorkerId[],
+    loss: Loss | undefined,
+    running: (slot: WorkerId) => readonly LeaseId[] | undefined,
+  ): void {
+    const { dispatcher, observers } = this.engine.stages;
+    const held = slots.flatMap((slot) => this.held(slot));
+    this.speaker = host.name;
+    dispatcher.together(() => {
+      this.resize(-slots.length);
+      for (const worker of slots) {
+        this.placement.remove(worker);
+        this.inHand.delete(worker);
+        if (loss) {
+          observers.workerLost(worker, loss);
+          const onHost = { ...loss, host: host.name };
+          dispatcher.apply({ type: 'worker-lost', worker, loss: onHost, running: running(worker), at: this.now() });
+        } else dispatcher.apply({ type: 'worker-gone', worker });
+        observers.workerLeft(worker);
+      }
+    });
+    for (const [, { history }] of held) this.sign(history?.at(-1));
+    this.speaker = undefined;
+  }
+
+  private sendTasks(slot: WorkerId, frame: TasksFrame): void {
+    const { state } = this.dispatcher;
+    const ledger = state.workers.get(slot);
+    const host = this.placement.choose(slot);
+    if (!ledger || !host) return;
+    const from = frame.first - ledger.firstOpenLease;
+    const tasks = ledger.openLeases.slice(from, from + frame.values.length) as Task[];
+    const entries = this.journal?.leasing(tasks);
+    if (entries?.waitMs) {
+      const leases = tasks.map((_, at) => frame.first + at);
+      return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries?.waitMs });
+    }
+    host.channel.send(batchMessage(state, slot, frame, tasks, entries));
+    this.count(slot, tasks.length);
+    host.report();
+  }
+
+  private count(slot: WorkerId, change: number): void {
+    const count = (this.inHand.get(slot) ?? 0) + change;
+    this.inHand.set(slot, count);
+    this.placement.setBusy(slot, count > 0);
+  }
+
+  private resize(slots: number): void {
+    this.dispatcher.apply({ type: 'resized', by: slots * (this.engine.stages.windows?.options.size ?? 1) });
+  }
+
+  private held(slot: WorkerId): (readonly [LeaseId, Task])[] {
+    const ledger = this.dispatcher.state.workers.get(slot);
+    if (!ledger) return [];
+    return ledger.openLeases.flatMap((_, at) => {
+      const task = taskOf(ledger, ledger.firstOpenLease + at);
+      return task ? [[ledger.firstOpenLease + at, task] as const] : [];
+    });
+  }
+
+  private maxAttempts({ feed }: Task): number {
+    return this.dispatcher.state.feeds.get(feed)?.maxAttempts ?? 1;
+  }
+
+  private sign(attempt: FailedAttempt | undefined): void {
+    if (attempt && this.speaker !== undefined) Object.assign(attempt, { host: attempt.host ?? this.speaker });
+  }
+}

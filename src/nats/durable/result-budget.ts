@@ -1,0 +1,47 @@
+/** Weight of a smaller result in the estimate. A larger one counts at once. */
+const WEIGHT = 0.1;
+
+export interface ResultBudgetConfig {
+  readonly resultCapacity: number;
+  /** Bytes of results that may be under way or wait, beyond one result for each slot. */
+  readonly queueBytes: number;
+  readonly isOrdered: boolean;
+  slots(): number;
+  /** Tells the plan that results were taken. A negative count takes room away. */
+  consumed(count: number): void;
+}
+
+/** Lowers the number of results that may be under way or wait, so that they fit into memory and into their stream. */
+export class ResultBudget {
+  /** Size of the result stream. */
+  storageBytes: number = Number.POSITIVE_INFINITY;
+  private readonly config: ResultBudgetConfig;
+  private resultBytes = 0;
+  private withheld = 0;
+  private isLifted = false;
+
+  constructor(config: ResultBudgetConfig) {
+    this.config = config;
+  }
+
+  measured(bytes: number, count: number, areSeveral: boolean): void {
+    const { resultCapacity, queueBytes, isOrdered, slots, consumed } = this.config;
+    const size = bytes / count;
+    this.resultBytes = Math.max(size, this.resultBytes + WEIGHT * (size - this.resultBytes));
+    // The task whose turn it is counts on its share of the whole capacity.
+    this.isLifted ||= isOrdered && areSeveral;
+    const fitting = Math.min(slots() + queueBytes / this.resultBytes, this.storageBytes / 2 / this.resultBytes);
+    const withheld = this.isLifted ? 0 : Math.max(0, resultCapacity - Math.max(1, Math.floor(fitting)));
+    const change = this.withheld - withheld;
+    this.withheld = withheld;
+    if (change !== 0) consumed(change);
+  }
+
+  /**
+   * Makes room for results of earlier controllers, or with a negative count takes it back. They may wait for their turn
+   * behind a task that has yet to run, and must not use its room.
+   */
+  exempt(count: number): void {
+    if (this.config.isOrdered && count !== 0) this.config.consumed(count);
+  }
+}

@@ -1,0 +1,83 @@
+import type { Broker, BrokerStream, Connector, Reply, StreamFault, StreamInfo } from '../../contract/broker.js';
+import { ConnectionError, RunDeletedError, StorageFullError } from '../nats-errors.js';
+import type { CheckedRun } from '../options/check-nats-options.js';
+import { streamOfRun } from '../protocol/subjects.js';
+import { Timers } from '../protocol/timers.js';
+
+export const RETRY_MS = 50;
+/** How long a server may be unable to create a stream. */
+const SETUP_MS = 30_000;
+const MIN_STREAM_BYTES = 2 ** 16;
+
+/** The two streams of a run, with requests that are repeated while the server does not answer. */
+export class RunStore {
+  readonly broker: Broker;
+  readonly connector: Connector;
+  readonly options: CheckedRun;
+  readonly timers: Timers;
+  /** Who leads, the checkpoints, and how the run has ended. */
+  readonly state: BrokerStream;
+  /** What hosts have answered. */
+  readonly results: BrokerStream;
+  readonly failed: (error: unknown) => void;
+
+  constructor(broker: Broker, connector: Connector, options: CheckedRun, failed: (error: unknown) => void) {
+    this.broker = broker;
+    this.connector = connector;
+    this.options = options;
+    this.failed = failed;
+    this.timers = new Timers(connector.clock);
+    this.state = streamOfRun(broker, options.name, options.run, 'state');
+    this.results = streamOfRun(broker, options.name, options.run, 'results');
+  }
+
+  /** Creates a stream unless it exists. It reserves its room, so nothing else on the server can take it; on a small server less. */
+  create(stream: BrokerStream, done: (info: StreamInfo) => void): void {
+    const { replicas, storageBytes } = this.options;
+    const { clock } = this.connector;
+    const until = clock.now() + SETUP_MS;
+    // The state comes first, and must leave room for the results.
+    const shrink = stream === this.state ? 8 : 4;
+    const attempt = (maxBytes: number): void =>
+      stream.create({ replicas, maxBytes: Math.max(MIN_STREAM_BYTES, Math.floor(maxBytes)) }, (...[fault, info]) => {
+        if (!fault) done(info);
+        else if (fault.kind === 'full' && maxBytes > MIN_STREAM_BYTES) attempt(maxBytes / shrink);
+        else if (fault.kind === 'full' || fault.kind === 'refused' || clock.now() > until) this.fail(stream, fault);
+        else this.timers.after(RETRY_MS, () => attempt(maxBytes));
+      });
+    attempt(storageBytes / 2);
+  }
+
+  /** Answers with undefined if the stream does not exist. */
+  info(stream: BrokerStream, done: (info: StreamInfo | undefined) => void): void {
+    stream.info(this.orAgain(stream, done, () => this.info(stream, done)));
+  }
+
+  /** Deletes both streams, unless they belong to a later run by now. The state is last: it says what is left over. */
+  delete(created: string, done: () => void): void {
+    const { state, results } = this;
+    const again = (): void => this.delete(created, done);
+    this.info(state, (info) => {
+      if (info?.created !== created) return done();
+      results.delete(this.orAgain(results, () => state.delete(this.orAgain(state, done, again)), again));
+    });
+  }
+
+  fail({ name }: BrokerStream, { kind, message }: StreamFault): void {
+    const advice = 'free some room on the server, or raise its max_file_store or the option storageBytes';
+    if (kind === 'full') this.failed(new StorageFullError(`storage full: ${name} has no room (${message}): ${advice}`));
+    else this.failed(new ConnectionError(`the stream ${name} cannot be used: ${message}`));
+  }
+
+  deleted({ name }: BrokerStream): void {
+    this.failed(new RunDeletedError(`the stream ${name} was deleted while its run was going on: start the run again`));
+  }
+
+  private orAgain<V>(stream: BrokerStream, done: (value: V | undefined) => void, again: () => void): Reply<V> {
+    return (...[fault, value]) => {
+      if (!fault || fault.kind === 'missing') done(value);
+      else if (fault.kind === 'refused') this.fail(stream, fault);
+      else this.timers.after(RETRY_MS, again);
+    };
+  }
+}
