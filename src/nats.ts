@@ -1,6 +1,6 @@
 /**
- * The worker pool for many machines, over NATS JetStream. Node only. Install its packages first:
- * `npm install @nats-io/transport-node @nats-io/jetstream @nats-io/kv @nats-io/obj`.
+ * The worker pool for many machines, over NATS JetStream. Node only. Install its client first:
+ * `npm install @nats-io/transport-node`.
  *
  * @module rearguard/nats
  * @group Reference

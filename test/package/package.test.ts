@@ -39,10 +39,7 @@ const NAMES: Record<string, readonly string[]> = {
 /** What to install for the entry points that need packages of their own. */
 const OPTIONAL = [
   ['rearguard/otel', 'needs a package that is not installed: npm install @opentelemetry/api'],
-  [
-    'rearguard/nats',
-    'needs packages that are not installed: npm install @nats-io/transport-node @nats-io/jetstream @nats-io/kv @nats-io/obj',
-  ],
+  ['rearguard/nats', 'needs a package that is not installed: npm install @nats-io/transport-node'],
 ] as const;
 
 /** How a program loads the package, with options for Node. Jest cannot require ES modules either. */
@@ -235,7 +232,7 @@ describe('without the packages that an optional part needs', () => {
       nodePaths: [join(ROOT, 'node_modules')],
     });
     const included = Object.keys(metafile.inputs).join('\n');
-    for (const name of ['@opentelemetry/api', '@nats-io/transport-node', '@nats-io/jetstream', '@nats-io/kv']) {
+    for (const name of ['@opentelemetry/api', '@nats-io/transport-node']) {
       expect(included).toContain(`node_modules/${name}/`);
     }
     expect(included).not.toContain('require-packages');
