@@ -1,5 +1,6 @@
 import type { Attributes, Context, Span, Tracer } from '@opentelemetry/api';
 import { context, propagation, ROOT_CONTEXT, SpanStatusCode, trace } from '#opentelemetry';
+import type { FailedAttempt } from '../contract/outcome.js';
 import type { Observer } from '../contract/pool-observer.js';
 import type { FeedId, Task } from '../contract/task.js';
 
@@ -68,18 +69,18 @@ export class Spans implements Observer {
     return tasks.map((task) => this.open.get(task)?.carrier);
   }
 
-  done(_worker: number, tasks: readonly Task[]): void {
-    for (const task of tasks) this.settled(task);
+  done(_worker: number, tasks: readonly Task[], _times?: unknown, _at?: number, host?: string): void {
+    for (const task of tasks) this.settled(task, host);
   }
 
-  failed(task: Task, { error }: { readonly error: Error }): void {
+  failed(task: Task, { error, host }: FailedAttempt): void {
     this.fail(task, error);
-    this.settled(task);
+    this.settled(task, host);
   }
 
-  retried(task: Task, { error }: { readonly error: Error }): void {
+  retried(task: Task, { error, host }: FailedAttempt): void {
     this.fail(task, error);
-    this.end(task);
+    this.end(task, host);
   }
 
   cancelled(tasks: readonly Task[]): void {
@@ -118,14 +119,15 @@ export class Spans implements Observer {
     span?.setAttribute('error.type', error.name);
   }
 
-  private settled(task: Task): void {
-    this.end(task);
+  private settled(task: Task, host?: string): void {
+    this.end(task, host);
     this.calls.delete(keyOf(task));
   }
 
-  private end(task: Task): void {
+  private end(task: Task, host?: string): void {
     const open = this.open.get(task);
     this.open.delete(task);
+    if (host) open?.span.setAttribute('rearguard.host.name', host);
     if (open && --open.tasks === 0) open.span.end();
   }
 }

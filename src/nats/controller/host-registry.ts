@@ -2,7 +2,7 @@ import type { SchedulerLike } from 'rxjs';
 import type { Broker } from '../../contract/broker.js';
 import { describeThrown } from '../../errors/describe-thrown.js';
 import { Channel } from '../protocol/channel.js';
-import type { ControllerNotice, HostNotice, Parting, Terms, UpMessage } from '../protocol/messages.js';
+import type { ControllerNotice, HostNotice, LogMessage, Parting, Terms, UpMessage } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
 import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
@@ -20,6 +20,7 @@ export interface RegistryConfig {
   /** False while the silence of a host proves nothing. */
   canJudge(): boolean;
   receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void;
+  printed(message: LogMessage): void;
   changed(host: RemoteHost): void;
   /** The session has ended: by a loss for this reason, or in order. */
   ended(host: RemoteHost, reason: string | undefined): void;
@@ -116,6 +117,7 @@ export class HostRegistry {
   }
 
   private noticed(notice: HostNotice): void {
+    if (notice.type === 'log') return this.config.printed(notice);
     if (notice.type === 'available') {
       if (!this.farewell) this.announce(oneHost(this.config.pool, notice.hostId));
       return;

@@ -4,7 +4,7 @@ import type { Crew } from '../../crew/crew.js';
 import { forcedLoss } from '../../crew/restart-policy.js';
 import type { DeadlineTimer } from '../../dispatch/deadline-timer.js';
 import { timeoutError } from '../../dispatch/task-errors.js';
-import type { Loss } from '../../link/link.js';
+import type { Loss, OpenLink } from '../../link/link.js';
 import { cloneError } from '../../wire/clone-error.js';
 import { encodeError } from '../../wire/decode-registered-error.js';
 import type { ToTable } from '../../wire/record-table.js';
@@ -41,6 +41,7 @@ export interface TaskRelayConfig {
   readonly slots: number;
   readonly grace: number;
   readonly toTable: ToTable | undefined;
+  readonly logs: OpenLink['logs'];
   hasWindows(): boolean;
 }
 
@@ -147,6 +148,7 @@ export class TaskRelay {
 
   private answered(worker: HostWorker, frame: OutcomesFrame): void {
     for (const span of spansOf(worker, frame.leases, frame.values.length, this.config.hasWindows())) {
+      this.config.logs?.finishLines(worker.id, span.batch.first + span.position, span.count);
       if (span.batch.slot.state === 'open') sendOutcomes(span, frame);
       this.settle(span);
     }
@@ -199,6 +201,7 @@ export class TaskRelay {
     const at = lease - batch.first;
     const timeout = timeoutAt(batch, at) ?? 0;
     const about = this.config.hasWindows() && batch.open > 1 ? undefined : aboutOf(batch, at, 1);
+    this.config.logs?.finishLines(worker.id, lease, 1);
     slot.tenant.send({ type: 'timed-out', slot: slot.id, lease: frame.first + at, ranMs, timeout, about });
     const task = { index: itemAt(frame.ids, at), attempts: (frame.attempts?.[at] ?? 1) - 1, timeout } as Task;
     this.abortStarted(batch, [at], encodeError(timeoutError(task)), slot.tenant.terms.grace);

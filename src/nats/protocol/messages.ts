@@ -53,7 +53,15 @@ export type HostNotice =
   /** Asks for an invitation. */
   | { readonly type: 'available'; readonly hostId: string }
   | { readonly type: 'parted'; readonly session: string }
+  | LogMessage
   | Heartbeat;
+
+/** A line of a worker. In a stored run it is a notice, so that lines never take the room of results. */
+export interface LogMessage {
+  readonly type: 'log';
+  readonly line: LogLine;
+  readonly attempt: number;
+}
 
 export interface Heartbeat {
   readonly type: 'heartbeat';
@@ -139,7 +147,7 @@ export type UpMessage =
   | Joined
   | Answer
   | SlotLost
-  | { readonly type: 'log'; readonly line: LogLine }
+  | LogMessage
   /** The host takes no more tasks. */
   | { readonly type: 'leaving' }
   /** Its last message. Tasks that it has not answered go to others. */
