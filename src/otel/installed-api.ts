@@ -1,8 +1,8 @@
 import type * as Api from '@opentelemetry/api';
-import { requirePackages } from '../runtime/node/require-packages.js';
+import { requirePackage } from '../runtime/node/require-packages.js';
 
 // Node loads this module for `#opentelemetry`. Bundlers and browsers load the package itself.
-const [api] = requirePackages('rearguard/otel', ['@opentelemetry/api']) as [typeof Api];
+const api = requirePackage('rearguard/otel', '@opentelemetry/api') as typeof Api;
 
 export const context: typeof Api.context = api.context;
 export const metrics: typeof Api.metrics = api.metrics;

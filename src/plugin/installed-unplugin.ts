@@ -1,5 +1,5 @@
 import type * as Unplugin from 'unplugin';
-import { requirePackages } from '../runtime/node/require-packages.js';
+import { requirePackage } from '../runtime/node/require-packages.js';
 
 /** The hooks of a plugin, for all bundlers or under the name of one. */
 export interface PluginHooks {
@@ -7,7 +7,7 @@ export interface PluginHooks {
   readonly [hook: string]: unknown;
 }
 
-const [unplugin] = requirePackages('rearguard/plugin', ['unplugin']) as [typeof Unplugin];
+const unplugin = requirePackage('rearguard/plugin', 'unplugin') as typeof Unplugin;
 
 /** The types of unplugin need those of every bundler, so only this part of them is used. */
 export const createUnplugin: (

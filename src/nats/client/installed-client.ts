@@ -1,8 +1,8 @@
 import type * as Transport from '@nats-io/transport-node';
-import { requirePackages } from '../../runtime/node/require-packages.js';
+import { requirePackage } from '../../runtime/node/require-packages.js';
 
 // Node loads this module for `#nats-client`.
-const [transport] = requirePackages('rearguard/nats', ['@nats-io/transport-node']) as [typeof Transport];
+const transport = requirePackage('rearguard/nats', '@nats-io/transport-node') as typeof Transport;
 
 export const connect: typeof Transport.connect = transport.connect;
 export const createInbox: typeof Transport.createInbox = transport.createInbox;
