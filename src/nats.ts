@@ -25,4 +25,5 @@ export type {
   ServeWorkersOptions,
   WhenLeft,
 } from './nats/options/nats-options.js';
+export type { SharedLimits } from './nats/options/shared-limits.js';
 export { serveWorkers } from './nats/serve-workers.js';

@@ -25,6 +25,7 @@ export const GROUPS = {
     'guides/frameworks.md',
     'guides/packagers.md',
     'guides/many-machines.md',
+    'guides/shared-hosts.md',
     'guides/*.md',
     'guides/limits.md',
   ],

@@ -13,7 +13,7 @@ import type { OpenNatsPoolOptions } from './options/nats-options.js';
  * Opens a long-lived pool on the hosts (`serveWorkers`) with this `name`. It is the `Pool` of `openPool`: `run`, `solve`, `map`, `outcomes`, `close` and the rest.
  * Any number of processes may have one open on the same hosts, which share their workers equally between them.
  *
- * Nothing is stored on the server. Tasks survive the loss of a host and a restart of the server. If this process dies, the hosts abort its tasks after `ackWait`.
+ * No task is stored on the server. Tasks survive the loss of a host and a restart of the server. If this process dies, the hosts abort its tasks after `ackWait`.
  * Tasks wait while there is no host. The connection keeps the process alive until the pool is closed.
  *
  * @typeParam T - task; anything that can be cloned, except shared memory.

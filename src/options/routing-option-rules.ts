@@ -19,16 +19,21 @@ export interface RoutingOptions {
   readonly patience?: number | undefined;
 }
 
+export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; rate: Rate | undefined }> => ({
+  concurrency: or(
+    need<number>(
+      'a whole number from 1, or Infinity',
+      (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
+    ),
+    concurrency,
+  ),
+  rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
+});
+
 export const routingRules = (): Rules<Required<RoutingOptions>> => ({
   perKey: or(
     nested<PerKey>({
-      concurrency: or(
-        need<number>(
-          'a whole number from 1, or Infinity',
-          (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
-        ),
-      ),
-      rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
+      ...limitRules(undefined),
       fair: or(flag),
     }),
   ),

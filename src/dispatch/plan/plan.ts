@@ -14,7 +14,7 @@ import { expireOld } from './model/rate-limiter.js';
 import { updateTotals } from './model/running-totals.js';
 import { newWorkerLedger } from './model/worker-ledger.js';
 import { assign, isRateLimited, prefetch, replenish } from './rules/assign.js';
-import { preemptForHead } from './rules/preempt-for-ordered-head.js';
+import { preemptForHead, preemptTask } from './rules/preempt-for-ordered-head.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
 import { advanceRouting, finishRouting } from './rules/routing.js';
 import { earliest, scheduleWakeUp, stealWork } from './rules/work-stealing.js';
@@ -40,6 +40,7 @@ export function plan(state: PlanState, ...events: readonly PlanEvent[]): [PlanSt
     else apply(state, event, commands);
   }
   unlockKeys(state);
+  if (state.gate?.review) for (const task of state.gate.review()) preemptTask(state, task, commands);
   if (state.cancelWaiting) cancelWaiting(state, state.cancelWaiting.reason, commands);
   if (state.router) advanceRouting(state, state.router, commands);
   updateTotals(state);
@@ -48,8 +49,8 @@ export function plan(state: PlanState, ...events: readonly PlanEvent[]): [PlanSt
   const before = commands.length;
   let heldUntil = windows ? assignWindows(state, commands) : assignBatches(state, commands);
   replenish(state, commands);
-  // Every change to the totals comes with a command.
-  if (commands.length > before) updateTotals(state);
+  // Every change to the totals comes with a command, unless a gate has parked a task.
+  if (commands.length > before || state.gate) updateTotals(state);
   if (state.router) heldUntil = earliest(heldUntil, finishRouting(state, state.router));
   clearChanges(state);
   scheduleWakeUp(state, heldUntil, !windows && isRateLimited(state), commands);

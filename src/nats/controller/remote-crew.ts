@@ -11,6 +11,7 @@ import type { DownFrame } from '../../wire/worker-frames.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import { encode } from '../protocol/codec.js';
 import type { Joined, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
+import { SharedGate } from '../shared/shared-gate.js';
 import { HostRegistry } from './host-registry.js';
 import type { JournalPort } from './journal-port.js';
 import type { RemoteHost } from './remote-host.js';
@@ -42,6 +43,7 @@ export class RemoteCrew implements PoolCrew {
   private readonly connector: Connector;
   private readonly leader: CrewLeader;
   private readonly slots: RemoteSlots;
+  private readonly gate: SharedGate | undefined;
   private readonly disconnect: (done: () => void) => void;
   private readonly shown = new Set<RemoteHost>();
   private readonly broadcasts: unknown[] = [];
@@ -51,6 +53,7 @@ export class RemoteCrew implements PoolCrew {
   private lastLost = '';
   private isInHaste = false;
   private isParting = false;
+  private haveTasksEnded = false;
   private isClosing = false;
 
   constructor(options: CheckedController, connector: Connector, leader: CrewLeader) {
@@ -62,6 +65,17 @@ export class RemoteCrew implements PoolCrew {
     this.meter = new ThroughputMeter(clock.now(), 1);
     this.engine = assemblePool(options, clock, () => this);
     this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now());
+    const { shared } = options;
+    this.gate =
+      shared &&
+      new SharedGate({
+        options,
+        shared,
+        connector,
+        controller: this.id,
+        engine: this.engine,
+        failed: (error) => leader.failed(error),
+      });
     this.disconnect = connector.connect({
       role: 'controller',
       pool: options.name,
@@ -79,6 +93,7 @@ export class RemoteCrew implements PoolCrew {
   invite(broker: Broker, run?: StoredRun, isLeading: () => boolean = () => true): HostRegistry {
     const { name: pool, ackWait, hostTimeout, grace, stopTimeout, logs } = this.options;
     const heartbeatMs = Math.min(ackWait, hostTimeout, 3_000) / HEARTBEATS;
+    this.gate?.permits.replica.log.connect(broker);
     this.registry = new HostRegistry({
       broker,
       clock: this.connector.clock,
@@ -101,7 +116,10 @@ export class RemoteCrew implements PoolCrew {
   part(parting: Parting, done: () => void): void {
     this.isParting = true;
     if (!this.registry) return done();
-    this.registry.part(parting, done);
+    this.registry.part(parting, () => {
+      this.haveTasksEnded = parting.how !== 'kept' && !this.isInHaste;
+      done();
+    });
     if (this.isInHaste) this.registry.abandon();
   }
 
@@ -109,10 +127,14 @@ export class RemoteCrew implements PoolCrew {
   close(): void {
     if (this.isClosing) return;
     this.isClosing = true;
-    this.disconnect(() => {
-      this.isEmpty = true;
-      this.engine.changed();
-    });
+    const disconnect = (): void =>
+      this.disconnect(() => {
+        this.isEmpty = true;
+        this.engine.changed();
+      });
+    if (this.gate)
+      this.gate.permits.close(!this.haveTasksEnded, this.isInHaste ? 0 : this.options.stopTimeout, disconnect);
+    else disconnect();
   }
 
   get size(): number {
@@ -135,6 +157,7 @@ export class RemoteCrew implements PoolCrew {
   }
 
   send(slot: WorkerId, frame: DownFrame): void {
+    if (frame.type === 'tasks') this.gate?.checkKey(slot, frame.first);
     this.slots.send(slot, frame);
   }
 

@@ -21,6 +21,7 @@ import { ResumingSource } from './resuming-source.js';
 import { RunJournal } from './run-journal.js';
 import { RunLeader } from './run-leader.js';
 import { RunStore } from './run-store.js';
+import { waitOutRates } from './wait-out-rates.js';
 
 /** One run of `natsPool` in one controller: an ordinary pool, with hosts for its crew and its journal on the server. */
 export class DurableRun {
@@ -166,6 +167,7 @@ export class DurableRun {
       cleared: () => this.elect(store),
       completed: () => source.stop(() => sink.end()),
       won: (lead) => {
+        if (lead.previous) waitOutRates(store, crew.engine.stages.dispatcher, lead.previous);
         this.leading = { lead, leader: new RunLeader({ store, lead, crew, journal, source, budget }) };
         if (this.endWhenWon) this.endWhenWon();
         else if (lead.record.epoch > 1 && !isRepeatable(this.options)) this.fail(cannotResume(this.options));

@@ -18,6 +18,8 @@ export interface Lead {
   /** The state stream; its last message is the claim. */
   readonly info: StreamInfo;
   readonly claimedAt: number;
+  /** The last record of the controller before. */
+  readonly previous: StateRecord | undefined;
 }
 
 export interface ElectionEvents {
@@ -126,7 +128,13 @@ export class LeaderElection {
   private win(record: StateRecord, last: number): void {
     const { ledger, claimedAt = 0 } = this;
     this.stop();
-    this.events.won({ record, ledger, claimedAt, info: { ...(this.found as StreamInfo), last } });
+    this.events.won({
+      record,
+      previous: this.record,
+      ledger,
+      claimedAt,
+      info: { ...(this.found as StreamInfo), last },
+    });
   }
 
   private receive(sequence: number, bytes: Uint8Array): void {

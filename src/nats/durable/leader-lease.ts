@@ -52,7 +52,7 @@ export class LeaderLease {
   /** Stores a record. If that cannot be done, the store is told why and `done` is not called. */
   write(news: Partial<StateRecord>, done: () => void): void {
     const { store, lead, last: before } = this;
-    const record = { ...lead.record, standbys: [...this.standbys], ...news };
+    const record = { ...lead.record, standbys: [...this.standbys], writtenAt: store.connector.timeOfDay(), ...news };
     const packets = recordPackets(record, this.id, before, store.broker.maxMessageBytes);
     const next = (): void => {
       const packet = packets[this.last - before];

@@ -16,6 +16,8 @@ export interface StateRecord {
   readonly leaseMs: number;
   /** Controllers that wait for this run. They share its ending; any other begins a new run. */
   readonly standbys: readonly string[];
+  /** Time of day. A claim has none. */
+  readonly writtenAt?: number | undefined;
   readonly checkpoint?: Checkpoint | undefined;
   readonly ending?: RunEnding | undefined;
 }

@@ -107,8 +107,9 @@ export class Takeover implements Resumption {
 
   private advance(): void {
     if (this.isDone) return this.source.pump();
-    // Any task may have the key of one that runs.
-    if (!this.isRead || this.awaited.size > 0 || (this.options.key && this.running.size > 0)) return;
+    // Any task may have the key of one that runs, or need its share of a limit.
+    if (!this.isRead || this.awaited.size > 0 || ((this.options.key ?? this.options.shared) && this.running.size > 0))
+      return;
     this.isDone = true;
     this.source.start(this);
   }

@@ -25,12 +25,14 @@ import { routingRules } from '../../options/routing-option-rules.js';
 import { checkCombination, label, solveRules } from '../../options/solve-option-rules.js';
 import { checkWindowLimits, fitToWindows } from '../../options/window-option-rules.js';
 import type { NatsConnect, NatsPoolOptions, WhenLeft } from './nats-options.js';
+import { type CheckedShared, checkSharedWindows, replicasRule, sharedRule } from './shared-limits.js';
 
 /** The options of a controller after validation: those of a pool that has no workers of its own. */
 export type CheckedController = CheckedPoolOptions & {
   readonly connection: NatsConnect;
   readonly ackWait: number;
   readonly hostTimeout: number;
+  readonly shared: CheckedShared | undefined;
 };
 
 interface RunOptions {
@@ -93,6 +95,7 @@ function controllerRules() {
     logs: or(oneOf('capture', 'ignore'), 'ignore' as const),
     ackWait: or(silenceTimeout, 10_000),
     hostTimeout: or(silenceTimeout, 3_000),
+    shared: or(sharedRule()),
     ...{ batch, checkClones, grace, queueBytes, rate, stopTimeout, window },
   };
 }
@@ -102,10 +105,7 @@ const runRules = (): Rules<RunOptions> => ({
   scheduler: schedulerRule(),
   chunk: poolRules({ size: 1 }).batch,
   leaseTimeout: or(silenceTimeout, 3_000),
-  replicas: or(
-    need<number>('1, 3 or 5', (given) => [1, 3, 5].includes(given)),
-    1,
-  ),
+  replicas: replicasRule,
   whenLeft: or(
     need<WhenLeft>('"cancel" or "keep"', (given) => ['cancel', 'keep'].includes(given)),
     'cancel' as const,
@@ -149,7 +149,11 @@ function checkController<O>(given: unknown, rules: Rules<O>, ...elsewhere: Elsew
   const ofHosts: Elsewhere = [hostRules(), 'belongs to the hosts: give it to serveWorkers, or to "rearguard host"'];
   const checked = { ...checkPoolOptions(undefined, { size: 0 }), ...checkOrPoint(given, all, ...elsewhere, ofHosts) };
   if (checked.window) checkWindowLimits(checked, checked.window.size);
-  return checked;
+  const { shared, window, perKey } = checked;
+  if (shared && window) checkSharedWindows(shared, window.size);
+  if (!shared?.perKey || ('key' in checked && !checked.key)) return checked;
+  // One controller may use all of a shared limit.
+  return { ...checked, perKey: { ...perKey, concurrency: perKey?.concurrency ?? shared.perKey.concurrency } };
 }
 
 /**
@@ -164,6 +168,8 @@ export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): Checked
     [openRules(), 'limits calls: give it to openNatsPool'],
     [{ outcomes: true }, 'is a method: use openNatsPool(…).outcomes(tasks), or the option deadLetters'],
   );
+  if (checked.shared?.ids)
+    throw refusal('shared.ids', true, 'left out of a run, which stores its own results: give it to openNatsPool');
   const { batch = checked.chunk, resultCapacity = Math.max(checked.resultCapacity, checked.queueCapacity) } = given;
   return fitToWindows(checked, checkCombination({ ...checked, batch, resultCapacity }), given);
 }

@@ -3,6 +3,7 @@ import type { OpenPoolOptions, PoolOptions, SolveOptions } from '../../contract/
 import type { Scheduler } from '../../contract/scheduler.js';
 import type { NamedWorker, WorkerInput } from '../../contract/worker-input.js';
 import type { InlineNats } from '../../testing/nats/inline-nats.js';
+import type { SharedLimits } from './shared-limits.js';
 
 /**
  * How to reach the NATS server:
@@ -33,6 +34,8 @@ export interface ControllerOptions<T = unknown>
   readonly ackWait?: number | undefined;
   /** Milliseconds of silence after which `quorum$` and `status$` show a host as lost, and other hosts are preferred, from 500. It keeps its tasks until `ackWait`. Default 3,000. */
   readonly hostTimeout?: number | undefined;
+  /** Limits for all controllers of the pool together: concurrency, rate, keys and ids. Default: none; `rate`, `perKey` and `id` count within one controller. */
+  readonly shared?: SharedLimits | undefined;
 }
 
 /** Options of `openNatsPool`. An option given as `undefined` means its default. */

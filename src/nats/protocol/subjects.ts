@@ -15,6 +15,10 @@ export const standbys = (pool: string, run: string): string => `rg.${pool}.stand
 export const streamOfRun = (broker: Broker, pool: string, run: string, kind: 'results' | 'state'): BrokerStream =>
   broker.stream(`RG_${pool}_${run}_${kind.toUpperCase()}`, `rg.${pool}.${kind}.${run}`);
 
+/** Where the controllers of a pool line up for the limits and ids that they share. */
+export const streamOfClaims = (broker: Broker, pool: string): BrokerStream =>
+  broker.stream(`RG_${pool}_CLAIMS`, `rg.${pool}.claims`);
+
 /** A session is one controller with one host, until either gives the other up. */
 export interface SessionName {
   /** Empty if the controller stores nothing. */

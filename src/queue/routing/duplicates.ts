@@ -31,8 +31,8 @@ interface SparedLeader {
  * its outcome. The first to arrive would not do: its stream may wait for a consumer that waits for one of the others.
  */
 export class Duplicates {
-  private readonly byId = new Map<string, Flight>();
-  private readonly byTask = new IdMap<Flight>();
+  protected readonly byId: Map<string, Flight> = new Map();
+  protected readonly byTask: IdMap<Flight> = new IdMap();
 
   get size(): number {
     return this.byId.size;

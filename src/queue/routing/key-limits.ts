@@ -76,11 +76,11 @@ export class KeyLimits {
     this.update(line);
   }
 
-  /** Takes an offered task out of its line. It holds its key until `release`. */
-  start(entry: Entry, moment: Moment): void {
+  /** Takes an offered task out of its line. It holds its key until `release`. Without a `moment`, it is no attempt. */
+  start(entry: Entry, moment: Moment | undefined): void {
     const { line } = entry;
     this.hold(entry, 'out');
-    if (this.rules.rate && line.key !== NO_KEY) {
+    if (moment && this.rules.rate && line.key !== NO_KEY) {
       line.starts++;
       this.started.push(line);
       this.startedAt.push(moment);

@@ -1,5 +1,5 @@
 import { IndexedPriorityQueue } from '../../collections/indexed-priority-queue.js';
-import type { FeedId } from '../../contract/task.js';
+import type { FeedId, Task } from '../../contract/task.js';
 import { AffinityHistory } from './affinity-history.js';
 import { Duplicates } from './duplicates.js';
 import type { Moment } from './key-limits.js';
@@ -10,6 +10,8 @@ export interface Router {
   moment: Moment;
   readonly history: AffinityHistory;
   readonly duplicates: Duplicates;
+  /** Whether a task that is taken now will be put back without an attempt. It then does not count against a rate. */
+  readonly parks?: (task: Task) => boolean;
   /** Feeds whose queues were changed by a task of any feed, and that the plan has not marked yet. */
   readonly touched: Set<FeedId>;
   /** Feeds that passed in the last plan: all their tasks wait for busy workers. */

@@ -238,7 +238,7 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
 
   private start(entry: Entry): Task {
     this.takePlace(entry);
-    this.limits.start(entry, this.router.moment);
+    this.limits.start(entry, this.router.parks?.(entry.task) ? undefined : this.router.moment);
     this.router.duplicates.lead(entry.task);
     return entry.task;
   }

@@ -60,9 +60,11 @@ export function retryDue(state: PlanState, task: Task): void {
   const held = feed.lockedKeys.get(task);
   if (held) held.isDue = true;
   else if (feed.delayed?.has(task)) {
-    task.queuedAt = state.now;
-    feed.queue.push(task, feed.delayed.get(task));
+    const marks = feed.delayed.get(task);
     feed.delayed.delete(task);
+    if (marks === 'parked') return putBack(feed, task);
+    task.queuedAt = state.now;
+    feed.queue.push(task, marks);
     feed.waitingRetry.delete(task);
   } else putBack(feed, task);
 }

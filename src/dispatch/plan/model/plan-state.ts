@@ -69,8 +69,8 @@ export interface Feed extends FeedConfig {
   inFlight: number;
   /** Tasks that wait for the time of their next attempt. */
   readonly waitingRetry: Set<Task>;
-  /** Those of them that wait for their first attempt, with their marks. Users see them as queued. */
-  delayed: Map<Task, Marks | undefined> | undefined;
+  /** Those of them that wait for their delay, with their marks, or for the gate. Users see them as queued. */
+  delayed: Map<Task, Marks | undefined | 'parked'> | undefined;
   /** Undefined if any worker may get its tasks. */
   readonly lane: Lane | undefined;
   /**
@@ -168,10 +168,23 @@ export interface RunningTotals {
   free: number;
 }
 
+/** Holds tasks back for limits that are kept outside the plan. It reports `woken` when more of them may go. */
+export interface Gate {
+  /** Returns how many tasks a worker may get now, from the `head` of a feed on. Without these: whether it may get a window. */
+  allowance(worker: WorkerLedger, feed?: Feed, head?: Task): number;
+  /** Whether a task that is taken from its queue must wait for something of its own. It then goes to `park`. */
+  parks(task: Task): boolean;
+  park?(feed: Feed, task: Task): void;
+  leased?(worker: WorkerLedger, first: LeaseId, tasks: readonly Task[]): void;
+  /** Called after the events of each plan. Returns tasks of ordered feeds that are to make way for their head. */
+  review?(): readonly Task[];
+}
+
 /** The complete state that `plan` decides from. */
 export interface PlanState extends Lane {
   /** All lanes, the one that was served longest ago first. Undefined if labels are ignored. */
   lanes: Map<string | undefined, Lane> | undefined;
+  gate: Gate | undefined;
   /** The feeds of calls, once a call has had a priority. */
   rankedCalls: Feed[] | undefined;
   readonly concurrency: number;
@@ -251,6 +264,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     label: undefined,
     lanes: undefined,
     rankedCalls: undefined,
+    gate: undefined,
     concurrency,
     batch,
     stopTimeout,

@@ -123,13 +123,15 @@ function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]
   const { suspect } = head;
   // A suspect needs an idle worker, and all workers that follow are at least as busy.
   if (suspect && worker.unanswered > 0) return false;
+  const admitted = state.gate?.allowance(worker, feed, head) ?? allowed;
+  if (admitted === 0) return false;
   if (feed.routed?.hasAffinity) {
     const taken = takeByAffinity(state, feed, head, room);
     if (taken) lease(state, feed, taken[1], [taken[0]], commands);
     return false;
   }
   const limit = feed.isMultiResult ? Math.min(allowed, room) : allowed;
-  const count = suspect ? 1 : Math.min(limit, batchFor(state, feed, worker), worker.remainingTasks);
+  const count = suspect ? 1 : Math.min(limit, admitted, batchFor(state, feed, worker), worker.remainingTasks);
   if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered);
   lease(state, feed, worker, feed.queue.take(count, room), commands);
   return true;
@@ -146,12 +148,14 @@ function feedFor(state: PlanState, worker: WorkerLedger): Feed | undefined {
 function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readonly Task[], commands: Command[]): void {
   markWorkerChanged(state, worker);
   if (feed.routed) markFeeds(state, feed.routed.router.touched);
+  if (state.gate?.parks(tasks[0] as Task)) return state.gate.park?.(feed, tasks[0] as Task);
   worker.runsSuspect = (tasks[0] as Task).suspect;
   chargeEstimate(state, feed, tasks.length);
   recordFeedWorker(state, feed, worker);
   if (state.rateWindow) recordAssigned(state.rateWindow, tasks.length, state.now);
   const wasFree = worker.unanswered < state.concurrency;
   const first = assignLeases(worker, tasks);
+  state.gate?.leased?.(worker, first, tasks);
   if (wasFree && worker.unanswered >= state.concurrency) state.totals.free--;
   if (feed.families.size > 0) recordLeases(worker, first, tasks);
   extendBusyEstimate(worker, tasks.length, (feed.serviceMs ?? 0) / state.concurrency, state.now);

@@ -119,7 +119,7 @@ function findVictim(state: PlanState, fits: (worker: WorkerLedger) => boolean): 
   return victim;
 }
 
-function preemptTask(state: PlanState, task: Task, commands: Command[]): void {
+export function preemptTask(state: PlanState, task: Task, commands: Command[]): void {
   const feed = state.feeds.get(task.feed) as Feed;
   const several = task.several as NonNullable<Task['several']>;
   const worker = state.workers.get(several.worker) as WorkerLedger;

@@ -38,6 +38,7 @@ function serveFreeWorkers(state: PlanState, lane: Lane, commands: Command[]): nu
     if (rateWindow && count > remainingInWindow(rateWindow)) return nextAllowedAt(rateWindow);
     const [first] = window.tasks;
     if (first?.suspect && worker.unanswered > 0) return undefined;
+    if (state.gate?.allowance(worker) === 0) return undefined;
     leaseWindow(state, windows, worker, [...window.tasks].slice(0, count), commands);
   }
   // An elastic crew may have no worker, and starts none until the rate allows a task.
@@ -70,6 +71,7 @@ function leaseWindow(
   if (state.rateWindow) recordAssigned(state.rateWindow, tasks.length, state.now);
   const { feed, suspect } = tasks[0] as Task;
   const first = assignLeases(worker, tasks);
+  state.gate?.leased?.(worker, first, tasks);
   recordLeases(worker, first, tasks);
   worker.runsSuspect = suspect;
   const leases = tasks.map((_, at) => first + at) as LeasedWindow['leases'];

@@ -1,0 +1,268 @@
+import fc from 'fast-check';
+import { OptionError, TaskError } from 'rearguard';
+import { natsPool, StorageFullError } from 'rearguard/nats';
+import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { describe, expect, it } from 'vitest';
+import { expectConservation, latest } from '../../support/mission.js';
+import { fleet, type Job, jobs, pass, peak, settled } from './fleet.js';
+
+const rate = { limit: 3, perMs: 1000 };
+const LONG = 100_000;
+
+/** Two controllers on one host. */
+async function pair(shared: object, slots = 8) {
+  const made = fleet();
+  made.host('one', slots);
+  const [a, b] = [made.open({ shared }), made.open({ shared })];
+  await pass(100);
+  return { ...made, a, b };
+}
+
+describe('limits', () => {
+  it.each([
+    [{ concurrency: 3 }, undefined],
+    [{ rate }, 1000],
+    [{ perKey: { concurrency: 3 } }, undefined],
+    [{ perKey: { concurrency: 9, rate } }, 1000],
+  ])('calls and streams of two controllers reach %j, and take turns', async (shared, perMs) => {
+    const { a, b, attempts, begun } = await pair(shared);
+    await settled(
+      ...jobs('a', 12).map((job) => a.run(job, { key: 'perKey' in shared ? 'k' : undefined })),
+      b.map(jobs('b', 12), { key: () => 'k', perKey: { concurrency: 3 } }),
+    );
+    expect([attempts.length, peak(attempts, perMs)]).toEqual([24, 3]);
+    expect(begun()).toMatch(/a.*b.*a.*b/);
+  });
+
+  it('tasks wait in the queue, where a priority and a signal apply', async () => {
+    const { a, b, begun } = await pair({ concurrency: 1 });
+    const first = a.run({ name: 'first', ms: 1000 });
+    await pass(10);
+    const abort = new AbortController();
+    const calls = [b.run({ name: 'gone' }, { signal: abort.signal }), b.run({ name: 'plain' })];
+    await pass(200);
+    expect(latest(b.status$)).toMatchObject({ queued: 2, inFlight: 0 });
+    abort.abort();
+    await settled(first, ...calls, b.run({ name: 'urgent' }, { priority: 5 }));
+    expect(begun()).toBe('first urgent plain');
+  });
+
+  it('a task that waits for its key holds up no other, and a paused pool gives the key back', async () => {
+    const { a, b, begun } = await pair({ perKey: {} }, 2);
+    const first = a.run({ name: 'first', ms: 1000 }, { key: 1 });
+    await pass(10);
+    const parked = b.run({ name: 'parked' }, { key: 1 });
+    await settled(b.run({ name: 'other' }, { key: '1' }));
+    expect(latest(b.status$)).toMatchObject({ queued: 1, waitingRetry: 0 });
+    b.pause();
+    await settled(first, a.run({ name: 'again' }, { key: 1 }));
+    await settled(parked, b.close());
+    expect(begun()).toBe('first other again parked');
+  });
+
+  it('a task that was parked counts once against the rate of its own controller', async () => {
+    const { open, attempts } = await pair({});
+    await settled(
+      open({ shared: { perKey: {} }, perKey: { rate: { limit: 1, perMs: LONG } } }).run({ name: 'a' }, { key: 1 }),
+    );
+    expect(attempts[0]?.from).toBeLessThan(LONG);
+  });
+
+  it.each(['kill', 'cutOff', 'terminate'] as const)(
+    'after %s, a permit is free once its task has ended',
+    async (how) => {
+      const { a, b, nats, attempts } = await pair({ concurrency: 1 });
+      a.run({ name: 'a', ms: LONG }).catch(() => undefined);
+      await pass(10);
+      const call = b.run({ name: 'b' });
+      await pass(20_000);
+      const at = Date.now();
+      if (how === 'terminate') void a.terminate();
+      else nats.controller(0)[how](10_000);
+      await settled(call);
+      expect(peak(attempts)).toBe(1);
+      expect(attempts[1]?.from).toBeLessThanOrEqual(at + (how === 'terminate' ? 100 : 4500));
+    },
+  );
+
+  it.each(['restart', 'deleteStreams'] as const)('a permit outlives %s', async (how) => {
+    const { a, b, nats, attempts } = await pair({ concurrency: 1 });
+    const first = a.run({ name: 'a', ms: 30_000 });
+    await pass(100);
+    nats[how](10_000);
+    expect(await settled(first, b.run({ name: 'b' }))).toEqual(['a', 'b']);
+    expect(peak(attempts)).toBe(1);
+  });
+
+  it('a call goes on after an outage that outlasts its claim', async () => {
+    const { a, nats } = await pair({ concurrency: 1 });
+    nats.restart(10_000);
+    expect(await settled(a.run({ name: 'a' }))).toEqual(['a']);
+  });
+
+  it('the stream stays short, and a newcomer still finds old permits and rates', async () => {
+    const { host, open, nats, attempts } = fleet({ storageBytes: 2 ** 20 });
+    host('one', 4);
+    const shared = { perKey: { rate: { limit: 2, perMs: 60_000 } } };
+    const a = open({ shared });
+    const held = a.run({ name: 'held', ms: 60_000 }, { key: 'held' });
+    await settled(a.map(jobs('paced', 2), { key: () => 'paced' }));
+    const busy = open({ shared: { concurrency: 1 } });
+    await settled(busy.map(new Array(1200).fill({ name: '', ms: 0 })));
+    expect(nats.storedBytes).toBeLessThan(200_000);
+    const late = open({ shared });
+    await settled(held, ...['held', 'paced'].map((key) => late.run({ name: key }, { key })));
+    expect(attempts.at(-2)?.from).toBeGreaterThanOrEqual(60_000);
+  });
+
+  it('windows count their tasks against the rate', async () => {
+    const { host, open } = fleet();
+    host(
+      'one',
+      4,
+      [],
+      inlineBatchWorker((tasks: Job[]) => tasks.map(() => Math.floor(Date.now() / 1000))),
+    );
+    const work = [1, 2].map(() => open({ window: { size: 3 }, shared: { rate } }).map(jobs('a', 3)));
+    expect((await settled(...work)).flat().sort()).toEqual([0, 0, 0, 1, 1, 1]);
+  });
+
+  it('tasks that wait for the head of an ordered stream give it their permits', async () => {
+    const { host, open } = fleet();
+    host(
+      'one',
+      4,
+      [],
+      inlineWorker(function* ({ name }: Job, { attempt }) {
+        if (name === 'a0' && attempt === 1) throw new Error('once');
+        yield* new Array(20).fill(name);
+      }),
+    );
+    const [results] = await settled(
+      open({ shared: { concurrency: 1 } }).map(jobs('a', 2), { resultCapacity: 8, retry: { attempts: 2, delay: 100 } }),
+    );
+    expect(results).toHaveLength(40);
+  });
+});
+
+describe('ids', () => {
+  const id = 'x'.repeat(1000);
+
+  it.each([
+    [1, 1],
+    [300_000, 1],
+    [5_000_000, 2],
+  ])('a result of %d bytes reaches both after %d executions', async (bytes, executions) => {
+    const { a, b, attempts } = await pair({ ids: true });
+    const results = await settled(...[a, b, b].map((pool) => pool.run({ name: 'r', bytes }, { id })));
+    expect([results.map((each) => (each as string).length), attempts.length]).toEqual([
+      [bytes, bytes, bytes],
+      executions,
+    ]);
+    expect(await settled(b.run({ name: 'anew' }, { id }))).toEqual(['anew']);
+  });
+
+  it('both get the error, after the retries of the one that runs', async () => {
+    const { a, b, attempts } = await pair({ ids: true });
+    const errors = await settled(
+      ...[a, b].map((pool) => pool.run({ name: 'no', fails: true }, { id, retry: { attempts: 2, delay: 5000 } })),
+    );
+    for (const error of errors)
+      expect(error).toMatchObject({ name: 'TaskError', attempts: 2, cause: expect.any(RangeError) });
+    expect(attempts).toHaveLength(2);
+  });
+
+  it('a task that is not next in its queue gets the outcome too', async () => {
+    const { a, b } = await pair({ ids: true });
+    b.pause();
+    expect(await settled(b.map([{ name: 'b' }], { id: () => id }), a.run({ name: 'a' }, { id }))).toEqual([['a'], 'a']);
+  });
+
+  it('an id stays with its task while that waits for its key', async () => {
+    const { a, b, begun } = await pair({ ids: true, perKey: { rate: { limit: 1, perMs: 20_000 } } });
+    await settled(a.run({ name: 'first' }, { key: 1 }));
+    await settled(a.run({ name: 'a' }, { id, key: 1 }), b.run({ name: 'b' }, { id, key: 1 }));
+    expect(begun()).toBe('first a');
+  });
+
+  it.each(['dies', 'cancels'])('if the controller that executes it %s, the next one does', async (how) => {
+    const { a, b, open, nats, begun } = await pair({ ids: true });
+    const abort = new AbortController();
+    a.run({ name: 'a', ms: LONG }, { id, signal: abort.signal }).catch(() => undefined);
+    await pass(10);
+    const calls = [b.run({ name: 'b' }, { id }), open({ shared: { ids: true } }).run({ name: 'c' }, { id })];
+    await pass(100);
+    if (how === 'dies') nats.controller(0).kill();
+    else abort.abort();
+    expect([await settled(...calls), begun()]).toEqual([['b', 'b'], 'a b']);
+  });
+});
+
+it('says what cannot be shared', async () => {
+  const { a, open, where } = await pair({ perKey: {} });
+  const [error] = await settled(a.run({ name: 'a' }, { key: {} }));
+  expect([error, (error as Error).cause]).toEqual([expect.any(TaskError), expect.any(OptionError)]);
+  expect(() => open({ shared: { concurrency: 0 } })).toThrow('shared.concurrency must be');
+  expect(() => open({ shared: { ids: true }, window: { size: 2 } })).toThrow('shared.ids must be left out');
+  expect(() => natsPool({ ...where, scheduler: [], shared: { ids: true } })).toThrow('give it to openNatsPool');
+});
+
+it('needs room on the server, which other pools do not', async () => {
+  const { host, open } = fleet({ storageBytes: 1000 });
+  host('one', 1);
+  expect(await settled(open({ shared: { rate } }).run({ name: 'a' }), open().run({ name: 'b' }))).toEqual([
+    expect.any(StorageFullError),
+    'b',
+  ]);
+});
+
+const upTo = (max: number) => fc.option(fc.nat(max), { nil: undefined, freq: 2 });
+const step = fc.record({
+  pool: fc.nat(2),
+  key: upTo(3),
+  id: upTo(4),
+  affinity: upTo(1),
+  priority: upTo(3),
+  delay: upTo(500),
+  timeout: upTo(300),
+  ms: fc.nat(300),
+  mishap: fc.nat(30),
+});
+const seeds = Array.from({ length: 6 * Number(process.env.PROPERTY_RUNS ?? 1) }, (_, at) => at + 1);
+
+it.each(seeds)('all limits hold together while messages and a controller are lost: seed %d', async (seed) => {
+  const { host, open, nats, attempts } = fleet({ seed, lose: 0.01 * (seed % 3), delay: seed % 5 });
+  host('one', 3);
+  host('two', 2, ['gpu']);
+  const shared = { concurrency: seed % 4 ? 3 : undefined, perKey: {}, ids: true };
+  const pools = [0, 1, 2].map(() => open({ shared, ackWait: 5000 }));
+  const work: Promise<unknown>[] = [];
+  for (const [at, { pool, id, ms, mishap, timeout, affinity, ...rest }] of fc
+    .sample(step, { seed, numRuns: 60, unbiased: true })
+    .entries()) {
+    const abort = new AbortController();
+    const options = {
+      ...rest,
+      affinity: seed % 2 ? affinity : undefined,
+      id: id?.toString(),
+      timeout: timeout || undefined,
+      signal: abort.signal,
+      on: mishap > 25 ? 'gpu' : undefined,
+    };
+    work.push(
+      Promise.allSettled([pools[pool]?.run({ name: `${rest.key}`, ms }, { ...options, retry: { attempts: 2 } })]),
+    );
+    await pass(ms % 50);
+    if (mishap < 4) abort.abort();
+    if (mishap === 4) nats.restart(ms);
+    if (mishap === 5) nats.controller(1).cutOff(ms);
+    if (at === 40) nats.controller(0).kill();
+  }
+  await settled(...work);
+  expect(peak(attempts)).toBeLessThanOrEqual(shared.concurrency ?? 5);
+  for (const key of '0123') expect(peak(attempts.filter(({ name }) => name === key))).toBeLessThanOrEqual(1);
+  for (const { status$ } of pools.slice(1)) {
+    expect(latest(status$).phase).toBe('running');
+    expectConservation(latest(status$));
+  }
+});
