@@ -22,7 +22,7 @@ export interface PermitsConfig extends LogConfig {
   limitOf(resource: string): Limit | undefined;
   heard(statement: Statement): void;
   /** These permits are no longer `asked`, or were granted. */
-  decided(permits: readonly Permit[]): void;
+  decided(permits: Iterable<Permit>): void;
   ticked(): void;
 }
 
@@ -39,7 +39,7 @@ export class Permits {
   private readonly own = new Map<string, Permit>();
   private readonly expiry: DeadlineTimer;
   private readonly tickMs: number;
-  private decided: Permit[] = [];
+  private decided = new Set<Permit>();
   private count = 0;
 
   constructor(config: PermitsConfig) {
@@ -132,7 +132,7 @@ export class Permits {
     const placed = statement.type === 'claim' && this.own.get(statement.claim.id);
     if (placed && placed.state === 'asked') {
       placed.state = 'waiting';
-      this.decided.push(placed);
+      this.decided.add(placed);
     }
     const lapsed = statement.type === 'end' && this.own.get(statement.id);
     if (lapsed) this.claimAgain(lapsed);
@@ -150,15 +150,15 @@ export class Permits {
         const permit = own.get(id);
         if (permit?.state !== 'waiting') continue;
         permit.state = 'granted';
-        decided.push(permit);
+        decided.add(permit);
       }
     }
     table.changed.clear();
-    this.decided = [];
+    this.decided = new Set();
     const { nextExpiry } = table;
     if (own.size > 0 && nextExpiry !== undefined)
       this.expiry.arm(config.connector.clock.now() + Math.min(this.tickMs, nextExpiry - timeOfDay));
-    if (decided.length > 0 || isRenewed) config.decided(decided);
+    if (decided.size > 0 || isRenewed) config.decided(decided);
   }
 
   private tick(): void {

@@ -14,6 +14,8 @@ import { isPortable, TaskPermits } from './task-permits.js';
 
 /** The resource of the limits for all tasks. */
 const POOL = 'pool';
+/** A ticket is kept for so many entries of the stream while tasks ask for their ids and keys. */
+const SPARE_ROUNDS = 4;
 const LOCK = { concurrency: 1 };
 
 export interface SharedGateConfig {
@@ -40,6 +42,7 @@ export class SharedGate implements Gate {
   private tickets: Permit[] = [];
   /** What each slot holds, until it has answered its lease. */
   private readonly held = new Map<number, { readonly lease: LeaseId; readonly permits: readonly Permit[] }>();
+  private spareRounds = 0;
   private lacksTicket = false;
   private isPreemptionDue = false;
 
@@ -165,7 +168,9 @@ export class SharedGate implements Gate {
     // A ticket that has lost its place is behind the others.
     this.tickets.sort((a, b) => Number(b.state === 'granted') - Number(a.state === 'granted'));
     this.dispatcher.apply({ type: 'woken' });
-    if (this.tasks.undecided.size > 0) return;
+    const isSpare = this.tickets[0]?.state === 'granted';
+    if (isSpare && this.tasks.undecided.size > 0 && this.spareRounds++ < SPARE_ROUNDS) return;
+    this.spareRounds = 0;
     // The plan has taken what it can use.
     for (const ticket of this.tickets) if (ticket.state === 'granted') this.permits.release(ticket);
     this.tickets = this.tickets.filter(({ state }) => state !== 'released');
