@@ -14,6 +14,7 @@ export interface Attempt {
   readonly to: number;
   readonly end: AttemptEnd;
   readonly task: Task;
+  readonly host?: string | undefined;
   readonly failure?: FailedAttempt;
 }
 
@@ -65,7 +66,7 @@ export class AttemptObserver implements Observer {
     this.inHand[lane] = { count: count + tasks.length, since: count > 0 ? since : this.now() };
   }
 
-  done(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number): void {
+  done(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number, host?: string): void {
     const { attempt } = this.run();
     const lane = this.lanes.of(worker);
     const time = typeof times === 'number' ? () => times : (i: number) => times[i] ?? 0;
@@ -80,7 +81,7 @@ export class AttemptObserver implements Observer {
     for (let i = 0; i < tasks.length; i++) {
       const ms = time(i);
       if (areParallel) from = Math.max(0, end - ms);
-      attempt({ lane, from, to: from + ms, end: 'done', task: tasks[i] as Task });
+      attempt({ lane, from, to: from + ms, end: 'done', task: tasks[i] as Task, host });
       from += ms;
     }
     this.ends[lane] = areParallel ? end : from;
@@ -142,7 +143,7 @@ export class AttemptObserver implements Observer {
     const { attempt } = this.run();
     const lane = this.lanes.of(failure.workerId);
     const to = this.now();
-    attempt({ lane, from: Math.max(0, to - failure.ranMs), to, end, task, failure });
+    attempt({ lane, from: Math.max(0, to - failure.ranMs), to, end, task, failure, host: failure.host });
     this.settled(lane, [task]);
   }
 

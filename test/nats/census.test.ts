@@ -59,5 +59,6 @@ test('the first run of the guide: a controller, and the command', async () => {
     stdout: 'the most divisors up to 100,000 has 83160: 128\n',
     stderr: '',
   });
+  host.signal('SIGTERM');
   expect(await host.ended).toMatchObject({ code: 0 });
 });

@@ -39,10 +39,7 @@ const NAMES: Record<string, readonly string[]> = {
 /** What to install for the entry points that need packages of their own. */
 const OPTIONAL = [
   ['rearguard/otel', 'needs a package that is not installed: npm install @opentelemetry/api'],
-  [
-    'rearguard/nats',
-    'needs packages that are not installed: npm install @nats-io/transport-node @nats-io/jetstream @nats-io/kv @nats-io/obj',
-  ],
+  ['rearguard/nats', 'needs a package that is not installed: npm install @nats-io/transport-node'],
 ] as const;
 
 /** How a program loads the package, with options for Node. Jest cannot require ES modules either. */
@@ -211,7 +208,7 @@ describe('without the packages that an optional part needs', () => {
   test('rearguard-host prints that line and exits with 2, and has a help', async () => {
     const failure = await fail('npx', '--no-install', 'rearguard-host', '--name', 'a');
     expect(failure).toEqual({ code: 2, stdout: '', stderr: `rearguard-host: ${OPTIONAL[1].join(' ')}\n` });
-    expect(await run('npx', '--no-install', 'rearguard-host', '--help')).toMatch(/^rearguard-host: serves a run/);
+    expect(await run('npx', '--no-install', 'rearguard-host', '--help')).toMatch(/^rearguard host --name/);
     expect(await run('npx', '--no-install', 'rearguard-host', '--version')).toMatch(/^\d+\.\d+\.\d+/);
   });
 
@@ -235,7 +232,7 @@ describe('without the packages that an optional part needs', () => {
       nodePaths: [join(ROOT, 'node_modules')],
     });
     const included = Object.keys(metafile.inputs).join('\n');
-    for (const name of ['@opentelemetry/api', '@nats-io/transport-node', '@nats-io/jetstream', '@nats-io/kv']) {
+    for (const name of ['@opentelemetry/api', '@nats-io/transport-node']) {
       expect(included).toContain(`node_modules/${name}/`);
     }
     expect(included).not.toContain('require-packages');

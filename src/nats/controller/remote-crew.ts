@@ -7,10 +7,11 @@ import type { PoolEngine } from '../../pool/pool-engine.js';
 import type { PoolCrew } from '../../pool/pool-types.js';
 import { withText } from '../../pool/status/status-text.js';
 import { ThroughputMeter } from '../../pool/status/throughput.js';
+import { AttemptLines } from '../../runtime/node/attempt-lines.js';
 import type { DownFrame } from '../../wire/worker-frames.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import { encode } from '../protocol/codec.js';
-import type { Joined, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
+import type { Joined, LogMessage, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
 import { SharedGate } from '../shared/shared-gate.js';
 import { HostRegistry } from './host-registry.js';
 import type { JournalPort } from './journal-port.js';
@@ -48,6 +49,7 @@ export class RemoteCrew implements PoolCrew {
   private readonly shown = new Set<RemoteHost>();
   private readonly broadcasts: unknown[] = [];
   private readonly meter: ThroughputMeter;
+  private readonly lastLines = new AttemptLines();
   private lostWorkers = 0;
   /** The worker that was lost last. All its slots report it. */
   private lastLost = '';
@@ -76,6 +78,7 @@ export class RemoteCrew implements PoolCrew {
         engine: this.engine,
         failed: (error) => leader.failed(error),
       });
+    if (options.logs === 'capture') this.engine.observe(this.lastLines);
     this.disconnect = connector.connect({
       role: 'controller',
       pool: options.name,
@@ -102,6 +105,7 @@ export class RemoteCrew implements PoolCrew {
       hostTimeout,
       canJudge: () => broker.isConnected && isLeading(),
       receive: (...message) => this.receive(...message),
+      printed: (message) => this.printed(message),
       changed: (host) => {
         this.slots.placement.changed(host);
         this.slots.placement.rebalance();
@@ -195,7 +199,7 @@ export class RemoteCrew implements PoolCrew {
       case 'joined':
         return this.joined(host, message);
       case 'log':
-        return this.engine.logs$.next(message.line);
+        return this.printed(message);
       case 'leaving':
         host.phase = 'leaving';
         return slots.retire(host);
@@ -211,6 +215,11 @@ export class RemoteCrew implements PoolCrew {
     }
     host.report();
     slots.placement.rebalance();
+  }
+
+  private printed({ line, attempt }: LogMessage): void {
+    this.lastLines.add(line, attempt);
+    this.engine.logs$.next(line);
   }
 
   private joined(host: RemoteHost, { name, details, offer, inherited }: Joined): void {

@@ -31,6 +31,7 @@ export class RemoteSlots {
     this.now = now;
     const sign = (_: Task, last: FailedAttempt): void => this.sign(last);
     engine.observe({ failed: sign, retried: sign });
+    engine.stages.observers.hostOf = (slot) => this.placement.hostOf(slot)?.name;
   }
 
   add(host: RemoteHost, count: number): void {

@@ -14,6 +14,7 @@ import type { Loss } from '../../link/link.js';
 import { windowLinks } from '../../link/window-link.js';
 import { noWorkersError, replacementWarning } from '../../pool/worker-events.js';
 import { PoolMembership } from '../../quorum/pool-members.js';
+import type { PrintedBy } from '../../runtime/platform-types.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
 import type { RunningLease } from '../../wire/shared-lease-state.js';
 import type { UpFrame } from '../../wire/worker-frames.js';
@@ -24,6 +25,7 @@ import { TaskRelay } from './task-relay.js';
 export interface HostCrewEvents {
   /** The first worker is ready. */
   ready(): void;
+  printed(line: LogLine, by: PrintedBy): void;
   changed(): void;
   failed(error: unknown): void;
 }
@@ -53,8 +55,19 @@ export class HostCrew implements CrewEvents {
     this.clock = clock;
     this.observers = new ObserverHub(() => clock.now());
     this.crew = createCrew(config, windowLinks(open, hasWindows), clock, this);
-    this.relay = new TaskRelay({ ...options, clock, crew: this.crew, toTable: open.toTable, hasWindows });
-    open.logs?.connect(this.logs$, this.observers);
+    this.relay = new TaskRelay({
+      ...options,
+      clock,
+      crew: this.crew,
+      toTable: open.toTable,
+      logs: open.logs,
+      hasWindows,
+    });
+    const next = (line: LogLine, by: PrintedBy): void => {
+      events.printed(line, by);
+      this.logs$.next(line);
+    };
+    open.logs?.connect({ next }, this.observers);
     const heldKeys = (id: WorkerId) =>
       this.relay.scheduler.workers.get(id)?.batches.filter(({ message }) => message.hasKeys).length;
     open.lingering?.connect(events, this.crew, heldKeys);

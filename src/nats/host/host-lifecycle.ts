@@ -8,13 +8,14 @@ import { describeThrown } from '../../errors/describe-thrown.js';
 import { TeardownError } from '../../errors/error-classes.js';
 import type { Ending } from '../../pool/pool-types.js';
 import { statusStream } from '../../pool/status/status-stream.js';
+import type { PrintedBy } from '../../runtime/platform-types.js';
 import { RunDeletedError } from '../nats-errors.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
-import { type ControllerNotice, type HostNotice, itemAt, type Parting, type Terms } from '../protocol/messages.js';
+import { type ControllerNotice, type HostNotice, INHERITED, type Parting, type Terms } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
 import { allControllers, allHosts, oneHost, sessionId } from '../protocol/subjects.js';
 import { HostCrew } from './host-crew.js';
-import { batchesOf } from './host-model.js';
+import { batchesOf, batchOfLease } from './host-model.js';
 import { HostSession } from './host-session.js';
 import type { HostPhase, HostStatus, WorkerHost } from './host-types.js';
 
@@ -46,13 +47,13 @@ export class HostLifecycle implements WorkerHost {
     this.connector = connector;
     this.hostId = connector.uniqueId();
     this.crew = new HostCrew(options, {
+      printed: (line, by) => this.forward(line, by),
       ready: () => this.announce(),
       changed: () => this.update(),
       failed: (error) => this.fail(error),
     });
     this.quorum$ = this.crew.membership.quorum$;
     this.logs$ = this.crew.logs$.asObservable();
-    this.logs$.subscribe((line) => this.forward(line));
     this.status$ = statusStream(this);
     this.closed = new Promise((resolve, reject) => {
       this.settle = () => (this.failure ? reject(this.failure.error) : resolve());
@@ -183,12 +184,13 @@ export class HostLifecycle implements WorkerHost {
   }
 
   /** Sends a line to the controller whose task has printed it, or to all if no task has. */
-  private forward(line: LogLine): void {
-    const batch = this.crew.relay.scheduler.workers
-      .get(line.workerId)
-      ?.batches.find(({ settled, message }) => settled.some((_, at) => itemAt(message.frame.ids, at) === line.taskId));
+  private forward(line: LogLine, { lease, attempt }: PrintedBy): void {
+    const worker = this.crew.relay.scheduler.workers.get(line.workerId);
+    const slot = worker && lease !== undefined ? batchOfLease(worker, lease)?.slot : undefined;
+    // The id that an earlier controller gave a task means another task now.
+    const told = slot?.id === INHERITED ? { ...line, taskId: undefined } : line;
     for (const session of this.sessions.values())
-      if (line.taskId === undefined || session === batch?.slot.tenant) session.log(line);
+      if (lease === undefined || session === slot?.tenant) session.logs?.forward(told, attempt);
   }
 
   private cutOff(error: unknown): void {
