@@ -171,8 +171,9 @@ export class SharedGate implements Gate {
     const isSpare = this.tickets[0]?.state === 'granted';
     if (isSpare && this.tasks.undecided.size > 0 && this.spareRounds++ < SPARE_ROUNDS) return;
     this.spareRounds = 0;
-    // The plan has taken what it can use.
-    for (const ticket of this.tickets) if (ticket.state === 'granted') this.permits.release(ticket);
+    // The plan has taken what it can use. A task that waits for the worker of its affinity would ask again at once.
+    const kept = this.state.router?.passing.size && !this.state.paused ? 1 : 0;
+    for (const ticket of this.tickets.slice(kept)) if (ticket.state === 'granted') this.permits.release(ticket);
     this.tickets = this.tickets.filter(({ state }) => state !== 'released');
   }
 }

@@ -100,6 +100,14 @@ describe('limits', () => {
     expect(await settled(a.run({ name: 'a' }))).toEqual(['a']);
   });
 
+  it('a task that waits for the worker of its affinity does not ask over and over', async () => {
+    const { host, open, nats } = fleet({ delay: 1 });
+    host('one', 2);
+    const pool = open({ shared: { concurrency: 2 }, patience: 1000 });
+    await settled(...[1, 2].map(() => pool.run({ name: 'a', ms: 900 }, { affinity: 1 })));
+    expect(nats.storedBytes).toBeLessThan(5000);
+  });
+
   it('the stream stays short, and a newcomer still finds old permits and rates', async () => {
     const { host, open, nats, attempts } = fleet({ storageBytes: 2 ** 20 });
     host('one', 4);
@@ -265,4 +273,21 @@ it.each(seeds)('all limits hold together while messages and a controller are los
     expect(latest(status$).phase).toBe('running');
     expectConservation(latest(status$));
   }
+});
+
+it.each(seeds)('ordered streams of generators end, whatever their labels and keys: seed %d', async (seed) => {
+  const { host, open } = fleet({ delay: seed % 3 });
+  const worker = inlineWorker(function* ({ name, fails }: Job, { attempt }) {
+    if (fails && attempt === 1) throw new Error('once');
+    yield* new Array(6).fill(name);
+  });
+  host('one', 2, [], worker);
+  host('two', 1 + (seed % 2), ['gpu'], worker);
+  const shared = [undefined, { concurrency: 2 }, { perKey: {} }, { concurrency: 3, perKey: {} }][(seed >> 1) % 4];
+  const job = fc.record({ name: fc.constantFrom('a', 'b', 'c'), fails: fc.boolean() });
+  const lists = fc.sample(fc.array(job, { minLength: 4, maxLength: 6 }), { seed, numRuns: 3 });
+  const [a, b] = [open({ shared }), open({ shared })];
+  const options = { key: ({ name }: Job) => name, resultCapacity: 4, retry: { attempts: 2, delay: 50 } };
+  const work = lists.map((list, at) => (at ? a : b).map(list, { ...options, on: at === 1 ? 'gpu' : undefined }));
+  expect(await settled(...work)).toEqual(lists.map((list) => list.flatMap(({ name }) => new Array(6).fill(name))));
 });
