@@ -200,6 +200,7 @@ export default defineConfig({
       processes(),
       project('chaos', 60_000, 2),
       ...manyMachines(),
+      project('contract', 30_000, 2),
       project('types', 60_000, 0),
       project('docs', 120_000, 0),
       examples(),
