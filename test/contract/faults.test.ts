@@ -99,7 +99,7 @@ describeBoth((hire) => {
   it('aborts a task after its timeout, and ignores its late answer', async () => {
     const crew = hire();
     const deadLetters = letterBox();
-    const options = { timeout: 30, grace: 20_000, retry: { attempts: 2 }, deadLetters };
+    const options = { timeout: () => 30, grace: 20_000, retry: { attempts: 2 }, deadLetters };
     expect(await report(crew.mission(jobs(1, { fault: 'hang' }), options))).toMatchObject({
       results: [],
       status: { lostWorkers: 0 },

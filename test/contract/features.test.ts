@@ -196,6 +196,15 @@ describeBoth((hire) => {
     expect(events).toEqual(expected);
   });
 
+  it('reports progress before the result', async () => {
+    const seen: unknown[] = [];
+    const pool$ = hire().mission([{ n: 7, report: 'half' }], {
+      onProgress: (value, { n }) => seen.push(`${value} of ${n}`),
+    });
+    await pool$.forEach((result) => seen.push(result));
+    expect(seen).toEqual(['half of 7', 7]);
+  });
+
   it('captures what a task prints', async () => {
     const pool$ = hire({ logs: 'capture' }).mission(jobs(1, { print: 'hello', answer: 'context' }), {
       logs: 'capture',

@@ -22,6 +22,7 @@ export interface Job {
   readonly values?: number;
   readonly children?: readonly Job[];
   readonly print?: string;
+  readonly report?: string;
 }
 
 type OfWorkers = 'size' | 'concurrency' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'setupData' | 'logs';

@@ -62,7 +62,7 @@ describe('inlineNats', () => {
       a.stream().create(LIMITS, ignore);
       a.stream().append(Uint8Array.of(1), undefined, (fault) => a.note(fault?.kind));
     });
-    expect([a, nats.storedBytes]).toEqual([['unavailable at 2010'], 1]);
+    expect([a, nats.storedBytes]).toEqual([['unavailable at 1510'], 1]);
   });
 
   it('gives a reader each stored message once and in order, despite losses and a restart', () => {
