@@ -201,7 +201,7 @@ describeBoth((hire) => {
     const pool$ = hire().mission([{ n: 7, report: 'half' }], {
       onProgress: (value, { n }) => seen.push(`${value} of ${n}`),
     });
-    await pool$.forEach((result) => seen.push(result));
+    await pool$.forEach((result) => void seen.push(result));
     expect(seen).toEqual(['half of 7', 7]);
   });
 

@@ -38,7 +38,7 @@ export interface InlineNats {
   /**
    * Finds a running controller: a `natsPool` with a subscriber, or an `openNatsPool`.
    *
-   * @param index - its place among those that are running, from 0 for the oldest. Default 0.
+   * @param index - its place among those that are running: 0 is the oldest, and -1 the newest. Default 0.
    * @throws OptionError: there is no such controller.
    */
   controller(index?: number): InlineClient;
@@ -95,9 +95,9 @@ export function inlineNats(options?: InlineNatsOptions): InlineNats {
     },
     controller(index = 0) {
       const controllers = running('controller');
-      const controller = controllers.find((_, at) => at === index);
+      const controller = Number.isInteger(index) && controllers.at(index);
       if (controller) return controlsOf(controller);
-      throw refusal('index', index, `a whole number below ${controllers.length}, the number of running controllers`);
+      throw refusal('index', index, `that of a running controller (there are ${controllers.length})`);
     },
     restart(ms = 0) {
       downUntil = Math.max(downUntil, asyncScheduler.now() + nonNegativeMs(ms, 'ms'));

@@ -129,7 +129,7 @@ describe('inlineNats', () => {
     const { a, nats } = play({ delay: () => -1 }, (a) => a.tell('b', 1));
     expect(a).toEqual([expect.stringContaining('OptionError: delay() must be a number of milliseconds')]);
     expect(() => nats.host('c')).toThrow('name must be that of a running host (b): got "c"');
-    expect(() => nats.controller()).toThrow('index must be a whole number below 0');
+    expect(() => nats.controller()).toThrow('index must be that of a running controller (there are 0)');
     expect(() => nats.restart(-1)).toThrow('ms must be a number of milliseconds');
   });
 });

@@ -1,0 +1,231 @@
+import type { Pool, TaskContext, WorkerPool } from 'rearguard';
+import type { NatsPoolOptions, OpenNatsPoolOptions, ServeWorkersOptions, WorkerHost } from 'rearguard/nats';
+import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
+import type { InlineClient, InlineNats, InlineNatsOptions, LinkFault } from 'rearguard/testing';
+import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
+import type { Observable } from 'rxjs';
+import { expect, vi } from 'vitest';
+import { StreamStore } from '../../../src/testing/nats/stream-store.js';
+import { latest } from '../mission.js';
+
+/** A task that says what its solver does. Its result is its name; several are `name#0`, `name#1` and so on. */
+export interface Chore {
+  readonly name: string;
+  /** Time for each result. */
+  readonly ms?: number;
+  /** So many attempts throw, or with `hangs` wait until they are aborted. A generator gives one value before. */
+  readonly fails?: number;
+  readonly hangs?: boolean;
+  readonly values?: number;
+  readonly children?: readonly Chore[];
+  readonly key?: number;
+  /** Spaces that travel with the task and with each result. */
+  readonly padding?: string;
+}
+
+export interface Execution {
+  readonly chore: Chore;
+  readonly host: string;
+  readonly attempt: number;
+  readonly from: number;
+  to: number;
+  isAborted: boolean;
+}
+
+/** What a consumer has got. A dead letter is `name!`. */
+export interface Delivery {
+  readonly results: string[];
+  readonly times: number[];
+  ending: 'completed' | 'killed' | Error | undefined;
+}
+
+export type HostOptions = Partial<ServeWorkersOptions<Chore, string>> & { faults?: LinkFault[]; isBatch?: boolean };
+export type RunOptions = Partial<NatsPoolOptions<Chore, string>>;
+export type Controller = Delivery & InlineClient & { readonly pool$: WorkerPool<string> };
+
+const PATIENCE_MS = 3_600_000;
+const STEP_MS = 200;
+
+export const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+
+export const chores = (count: number, details: Partial<Chore> = {}): Chore[] =>
+  Array.from({ length: count }, (_, n) => ({ ...details, name: `${details.name ?? ''}${n}` }));
+
+export async function passUntil(what: string, test: () => unknown): Promise<void> {
+  for (let ms = 0; !test(); ms += STEP_MS) {
+    if (ms > PATIENCE_MS) throw new Error(`waited in vain until ${what}`);
+    await pass(STEP_MS);
+  }
+}
+
+/** Hosts and controllers on one `inlineNats`, with a record of all that they execute and deliver. */
+export class Fleet {
+  readonly nats: InlineNats;
+  readonly executions: Execution[] = [];
+  readonly hosts: WorkerHost[] = [];
+  readonly runsBegunAt: number[] = [];
+  readonly killed = new Set<string>();
+  readonly pools: (WorkerPool<string> | Pool<Chore, string>)[] = [];
+
+  constructor(network: InlineNatsOptions) {
+    this.nats = inlineNats(network);
+  }
+
+  /** Starts a host. They are called h0, h1 and so on. */
+  host({ faults, isBatch, ...options }: HostOptions = {}): WorkerHost {
+    const name = `h${this.hosts.length}`;
+    const solve = (chore: Chore, context: Context) =>
+      chore.values === undefined ? this.solveOne(chore, context, name) : this.solve(chore, context, name);
+    const solveWindow = async (window: readonly Chore[], { signal }: Pick<Context, 'signal'>) => {
+      const each = window.map((chore) => this.solveOne(chore, { signal, attempt: 1, enqueue: () => undefined }, name));
+      await Promise.allSettled(each);
+      return Promise.all(each);
+    };
+    const worker = isBatch
+      ? inlineBatchWorker(solveWindow, {}, { faults })
+      : inlineWorker<Chore, string>(solve, {}, { faults });
+    const host = serveWorkers({ connection: this.nats, name: 'pool', host: name, size: 1, worker, ...options });
+    this.hosts.push(host);
+    return host;
+  }
+
+  killHost(name: string): void {
+    this.nats.host(name).kill();
+    this.killed.add(name);
+    for (const each of this.executions) if (each.host === name) each.to = Math.min(each.to, Date.now());
+  }
+
+  /** Starts a controller of the stored run. */
+  run(tasks: readonly Chore[], options: RunOptions = {}): Controller {
+    const scheduler = (from: number) => tasks.slice(from);
+    let pool$!: WorkerPool<string>;
+    const delivery = consume((deadLetters) => {
+      pool$ = natsPool({ connection: this.nats, name: 'pool', scheduler, deadLetters, ...options });
+      return pool$;
+    });
+    this.pools.push(pool$);
+    const client = this.nats.controller(-1);
+    const kill = (): void => {
+      delivery.ending ??= 'killed';
+      client.kill();
+    };
+    return Object.assign(delivery, client, { pool$, kill });
+  }
+
+  open(options: Partial<OpenNatsPoolOptions<Chore>> = {}): Pool<Chore, string> & InlineClient {
+    const pool = openNatsPool<Chore, string>({ connection: this.nats, name: 'pool', ...options });
+    this.pools.push(pool);
+    return Object.assign(pool, this.nats.controller(-1));
+  }
+
+  executionsOf(name: string): Execution[] {
+    return this.executions.filter(({ chore }) => chore.name === name);
+  }
+
+  private async solveOne(chore: Chore, context: Context, host: string): Promise<string> {
+    let result = '';
+    for await (result of this.solve(chore, context, host));
+    return result;
+  }
+
+  private async *solve(chore: Chore, context: Context, host: string): AsyncGenerator<string> {
+    const { name, ms = 0, fails = 0, hangs, values, children = [], padding = '' } = chore;
+    const { attempt, signal } = context;
+    const execution = { chore, host, attempt, from: Date.now(), to: Number.POSITIVE_INFINITY, isAborted: false };
+    if (!this.killed.has(host)) this.executions.push(execution);
+    try {
+      for (const child of children) context.enqueue(child);
+      for (let at = 0; at < (values ?? 1) && !(attempt <= fails && at > 0); at++) {
+        if (ms > 0) await sleep(ms, signal);
+        signal.throwIfAborted();
+        yield `${name}${values === undefined ? '' : `#${at}`}${padding}`;
+      }
+      if (attempt > fails) return;
+      if (hangs) await sleep(undefined, signal);
+      throw new Error(`${name} fails`);
+    } finally {
+      Object.assign(execution, { to: Math.min(execution.to, Date.now()), isAborted: signal.aborted });
+    }
+  }
+}
+
+type Context = Pick<TaskContext<Chore>, 'attempt' | 'signal' | 'enqueue'>;
+
+/** Ends early if it is aborted. */
+export const sleep = (ms: number | undefined, signal?: AbortSignal): Promise<void> =>
+  new Promise((resolve) => {
+    const wake = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', wake);
+      resolve();
+    };
+    const timer = ms === undefined ? undefined : setTimeout(wake, ms);
+    signal?.addEventListener('abort', wake);
+    if (signal?.aborted) wake();
+  });
+
+export function consume(start: (deadLetters: RunOptions['deadLetters']) => Observable<string>): Delivery {
+  const delivery: Delivery = { results: [], times: [], ending: undefined };
+  const next = (result: string): void => {
+    if (delivery.ending) return;
+    delivery.results.push(result.trim());
+    delivery.times.push(Date.now());
+  };
+  const end = (ending: Delivery['ending']): void => {
+    delivery.ending ??= ending;
+  };
+  start({ next: ({ task }) => next(`${task.name}!`) }).subscribe({
+    next,
+    error: end,
+    complete: () => end('completed'),
+  });
+  return delivery;
+}
+
+/** Waits until a stream has completed, and returns its results. */
+export async function resultsOf(delivery: Delivery): Promise<string[]> {
+  await passUntil('the stream has ended', () => delivery.ending);
+  expect(delivery.ending).toBe('completed');
+  return delivery.results;
+}
+
+/** Runs a test in virtual time. Afterwards everybody must be able to leave, and no timer may be left. */
+export async function withFleet(test: (fleet: Fleet) => Promise<void>, network: InlineNatsOptions = {}): Promise<void> {
+  vi.useFakeTimers({ now: 0, toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date'] });
+  try {
+    const fleet = new Fleet(network);
+    const { append } = StreamStore.prototype;
+    // Not a spy, which would keep every message.
+    StreamStore.prototype.append = function (name, bytes, after) {
+      const answer = append.call(this, name, bytes, after);
+      if (after === 0 && !answer[0]) fleet.runsBegunAt.push(Date.now());
+      return answer;
+    };
+    await test(fleet).finally(() => Object.assign(StreamStore.prototype, { append }));
+    await settle(
+      'the controllers have ended',
+      fleet.pools.map((pool) => pool.terminate()),
+    );
+    await passUntil('the hosts are free', () => fleet.hosts.every(({ status$ }) => latest(status$).controllers === 0));
+    const living = fleet.hosts.filter(({ host }) => !fleet.killed.has(host));
+    await settle(
+      'the hosts have left',
+      fleet.hosts.map((host) => (living.includes(host) ? host.close() : host.closed)),
+    );
+    // The solver of a lost worker may still sleep.
+    if (fleet.executions.some(({ to }) => to > Date.now())) await pass(60_000);
+    await pass(STEP_MS);
+    expect(vi.getTimerCount(), 'timers left').toBe(0);
+  } finally {
+    vi.useRealTimers();
+  }
+}
+
+export async function settle<V>(what: string, promises: Promise<V>[]): Promise<PromiseSettledResult<V>[]> {
+  let isSettled = false;
+  const outcomes = Promise.allSettled(promises).finally(() => {
+    isSettled = true;
+  });
+  await passUntil(what, () => isSettled);
+  return outcomes;
+}
