@@ -26,9 +26,9 @@ export interface Job {
 }
 
 type OfWorkers = 'size' | 'concurrency' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'setupData' | 'logs';
-type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'window' | 'grace' | 'stopTimeout' | 'logs';
+type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'window' | 'grace' | 'stopTimeout';
 type CrewOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
-export type MissionOptions = Pick<PoolOptions<Job>, OfBoth> & Omit<SolveOptions<Job, unknown>, 'journal'>;
+export type MissionOptions = Pick<PoolOptions<Job>, OfBoth> & SolveOptions<Job, unknown> & { logs?: 'capture' };
 type CallsOptions = Pick<OpenPoolOptions<Job>, OfBoth | 'maxQueue' | 'perKey' | 'patience'>;
 type Event = 'setup' | 'teardown' | 'start' | 'end' | 'abort' | 'yield';
 

@@ -43,7 +43,7 @@ const features = someOf({
   queueCapacity: oneOf(1, 4),
   resultCapacity: oneOf(1, 3),
   consumerMs: oneOf(1, 200),
-  grouping: oneOf(1, 5, 'window'),
+  grouping: oneOf<(number | 'window')[]>(1, 5, 'window'),
   perSecond: oneOf(20, 3),
   isArray: oneOf(true),
 });
@@ -68,7 +68,7 @@ export const scenarios = <const K extends string>(kinds: readonly K[], { isLossy
     tasks: fc.array(task, { minLength: 1, maxLength: 8 }),
     features,
     hosts: fc.array(host, { minLength: 1, maxLength: 3 }),
-    network: someOf({ lose: isLossy ? oneOf(0.01, 0.05) : oneOf(0), seed: fc.nat(999), delay: oneOf(1, 20, 'uneven') }),
+    network: someOf({ lose: isLossy ? oneOf(0.01, 0.05) : oneOf(0), seed: fc.nat(999), delay: oneOf<(number | 'uneven')[]>(1, 20, 'uneven') }),
   });
 
 export type Scenario = ReturnType<typeof scenarios<string>> extends fc.Arbitrary<infer S> ? S : never;
