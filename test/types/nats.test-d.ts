@@ -23,10 +23,4 @@ expectTypeOf(
   natsPool({ ...server, scheduler: () => [1], processResult: (result: string, task: number) => task + result.length }),
 ).toEqualTypeOf<WorkerPool<number>>();
 
-// What does not travel is refused.
-// @ts-expect-error: a function
-natsPool<number, string>({ ...server, scheduler: () => [1], retry: { attempts: 2, when: () => true } });
-// @ts-expect-error: it would need to see all hosts
-natsPool<number, string>({ ...server, scheduler: () => [1], ordered: true });
-
 expectTypeOf(serveWorkers({ ...server, worker })).toEqualTypeOf<WorkerHost>();

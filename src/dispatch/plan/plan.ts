@@ -78,7 +78,8 @@ const URGENCY: Record<Command['type'], number> = {
   abort: 0,
   credit: 0,
   'take-back': 0,
-  enqueued: 1,
+  // A child must be on record before it is handed out.
+  enqueued: 0,
   deliver: 1,
   parts: 1,
   discard: 1,

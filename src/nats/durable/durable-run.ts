@@ -36,6 +36,7 @@ export class DurableRun {
   private leading: { readonly leader: RunLeader; readonly lead: Lead } | undefined;
   /** What went wrong with the server, the lead or the streams. */
   private fault: Ending;
+  private isCutOff = false;
   /** Set once the run is ending here: cuts that short. */
   private hurry: (() => void) | undefined;
   private endWhenWon: (() => void) | undefined;
@@ -62,7 +63,10 @@ export class DurableRun {
       connected: (broker) => this.connected(broker),
       // Hosts stay until it is known how the run ends.
       stopped: () => undefined,
-      failed: (error) => this.fail(error),
+      failed: (error) => {
+        this.isCutOff = true;
+        this.fail(error);
+      },
     });
     this.crew.engine.observe({ retried: (task, _, afterMs) => this.journal.noteAttempts(task, afterMs) });
   }
@@ -192,7 +196,10 @@ export class DurableRun {
       store.timers.after(this.options.leaseTimeout, close);
       return this.election?.withdraw(close);
     }
-    this.hurry = endRun({ store, crew, ...leading, ending, fault, isKept: ending !== undefined && this.isKept }, close);
+    this.hurry = endRun(
+      { store, crew, ...leading, ending, fault, isCutOff: this.isCutOff, isKept: ending !== undefined && this.isKept },
+      close,
+    );
   }
 }
 

@@ -22,6 +22,8 @@ export interface RunEnd {
   readonly ending: Ending;
   /** What went wrong with the server, the lead or the streams. */
   readonly fault: Ending;
+  /** The connection is gone for good. */
+  readonly isCutOff: boolean;
   readonly isKept: boolean;
 }
 
@@ -29,7 +31,10 @@ export interface RunEnd {
  * Takes leave of the hosts, and either frees the lead for the next controller, or records how the run has ended and
  * deletes its streams. Returns what gives up waiting for the server.
  */
-export function endRun({ store, crew, leader, lead, ending, fault, isKept }: RunEnd, done: () => void): () => void {
+export function endRun(
+  { store, crew, leader, lead, ending, fault, isCutOff, isKept }: RunEnd,
+  done: () => void,
+): () => void {
   const error = fault?.error;
   const pending = new Set(['hosts', 'server']);
   const finish = (part: string) => (): void => {
@@ -43,7 +48,7 @@ export function endRun({ store, crew, leader, lead, ending, fault, isKept }: Run
     );
   };
   store.timers.after(CLEAN_UP_MS, stored);
-  if (error instanceof ReplacedError || error instanceof ConnectionError) {
+  if (isCutOff || error instanceof ReplacedError || error instanceof ConnectionError) {
     leader.resign({});
     crew.terminate();
     stored();

@@ -63,6 +63,8 @@ export interface InlineNats {
  * @param options - lost and delayed messages, and the limits of the server.
  * @returns the server. It need not be closed: it has no timers of its own.
  * @throws OptionError: an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../examples/guides/lost-host.ts}
  */
 export function inlineNats(options?: InlineNatsOptions): InlineNats {
   const conditions = conditionsOf(options);

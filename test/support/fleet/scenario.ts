@@ -68,7 +68,11 @@ export const scenarios = <const K extends string>(kinds: readonly K[], { isLossy
     tasks: fc.array(task, { minLength: 1, maxLength: 8 }),
     features,
     hosts: fc.array(host, { minLength: 1, maxLength: 3 }),
-    network: someOf({ lose: isLossy ? oneOf(0.01, 0.05) : oneOf(0), seed: fc.nat(999), delay: oneOf<(number | 'uneven')[]>(1, 20, 'uneven') }),
+    network: someOf({
+      lose: isLossy ? oneOf(0.01, 0.05) : oneOf(0),
+      seed: fc.nat(999),
+      delay: oneOf<(number | 'uneven')[]>(1, 20, 'uneven'),
+    }),
   });
 
 export type Scenario = ReturnType<typeof scenarios<string>> extends fc.Arbitrary<infer S> ? S : never;

@@ -60,7 +60,7 @@ describe('inlineNats', () => {
   it('carries out a request whose answer is lost', () => {
     const { a, nats } = play({ lose: ({ direction }) => direction === 'from-server' }, (a) => {
       a.stream().create(LIMITS, ignore);
-      a.stream().append(Uint8Array.of(1), undefined, (fault) => a.note(fault?.kind));
+      a.stream().append(Uint8Array.of(1), undefined, (...[fault]) => a.note(fault?.kind));
     });
     expect([a, nats.storedBytes]).toEqual([['unavailable at 1510'], 1]);
   });
@@ -107,7 +107,7 @@ describe('inlineNats', () => {
 
   it('leaves no timer of a closed connection', () => {
     const events = play({ lose: 1 }, (a, _, nats) => {
-      a.stream().info(a.note);
+      a.stream().info(() => a.note('answered'));
       nats.host('a').cutOff(1_000);
       a.close(() => a.note('closed'));
     });
@@ -116,7 +116,7 @@ describe('inlineNats', () => {
 
   it('reserves no more than storageBytes', () => {
     const { a } = play({ storageBytes: 150 }, (a, _, nats) => {
-      const create = (name: string) => a.stream(name).create(LIMITS, (fault) => a.note(fault?.kind ?? name));
+      const create = (name: string) => a.stream(name).create(LIMITS, (...[fault]) => a.note(fault?.kind ?? name));
       ['S', 'T'].map(create);
       at(1, nats.deleteStreams);
       at(2, () => create('T'));
