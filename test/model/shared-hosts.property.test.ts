@@ -71,10 +71,8 @@ describe('controllers that share hosts', () => {
   );
 
   it('get about equal time, however long their tasks are and whenever they come', () => {
-    // At a single slot they take turns instead.
-    const withSeveralSlots = crews.map((hosts) => hosts.map((host) => ({ ...host, size: 2 })));
     const lengths = fc.array(fc.constantFrom(50, 100, 250), { minLength: 2, maxLength: 3 });
-    const property = fc.asyncProperty(withSeveralSlots, lengths, delays, (hosts, lengths, delay) =>
+    const property = fc.asyncProperty(crews, lengths, delays, (hosts, lengths, delay) =>
       withFleet(
         async (fleet) => {
           for (const host of hosts) fleet.host(host);

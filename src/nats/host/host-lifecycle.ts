@@ -217,7 +217,7 @@ export class HostLifecycle implements WorkerHost {
     if (!crew.isStopping) crew.stop();
     if (!crew.isEmpty || this.stage !== 'leaving') return;
     this.stage = 'disconnecting';
-    relay.limits.disarm();
+    relay.stopTimers();
     this.disconnect(() => {
       this.stage = 'gone';
       logs$.complete();

@@ -1,6 +1,6 @@
 import type { LeaseId, WorkerId } from '../../contract/task.js';
 import type { Abandonment } from '../../dispatch/plan/model/worker-ledger.js';
-import type { BatchMessage, Terms, UpMessage } from '../protocol/messages.js';
+import type { BatchMessage, TaskName, Terms, UpMessage } from '../protocol/messages.js';
 
 /** A controller, as the scheduler of a host sees it. */
 export interface Tenant {
@@ -46,6 +46,8 @@ export interface Batch {
   aborted: Map<number, Abandonment> | undefined;
   /** Tasks with several results, by position. */
   emitting: Map<number, Emitter> | undefined;
+  /** The tasks that a later controller was told to wait for. */
+  inherited: readonly TaskName[] | undefined;
 }
 
 export interface Emitter {
@@ -100,6 +102,7 @@ export const newBatch = (slot: Slot, message: BatchMessage, arrivedAt: number): 
   open: message.frame.values.length,
   aborted: undefined,
   emitting: undefined,
+  inherited: undefined,
 });
 
 export const batchesOf = ({ started, queued }: Slot): Batch[] => [...started, ...queued];

@@ -20,7 +20,16 @@ import { oneController, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
 import type { HostCrew } from './host-crew.js';
-import { batchesOf, newBatch, newSlot, openPositions, type Slot, stalledSince, type Tenant } from './host-model.js';
+import {
+  type Batch,
+  batchesOf,
+  newBatch,
+  newSlot,
+  openPositions,
+  type Slot,
+  stalledSince,
+  type Tenant,
+} from './host-model.js';
 
 /** Controllers that share a host learn of each other's load after this time. */
 const NEWS_MS = 10;
@@ -91,7 +100,7 @@ export class HostSession implements Tenant {
       name: host.name,
       details: host.details(),
       offer,
-      inherited: inherited.flatMap(namesOf),
+      inherited: inherited.flatMap(batchesOf).flatMap(bequeath),
     });
     for (const slot of inherited) {
       slot.id = INHERITED;
@@ -265,5 +274,10 @@ export class HostSession implements Tenant {
   }
 }
 
-const namesOf = (slot: Slot): TaskName[] =>
-  batchesOf(slot).flatMap((batch) => openPositions(batch).map((at) => itemAt(batch.message.names ?? [], at)));
+/** Returns the tasks that the next controller must wait for. One that was aborted matters only for its key. */
+function bequeath(batch: Batch): readonly TaskName[] {
+  const { names = [], hasKeys } = batch.message;
+  const awaited = openPositions(batch).filter((at) => hasKeys || !batch.aborted?.has(at));
+  batch.inherited = awaited.map((at) => itemAt(names, at));
+  return batch.inherited;
+}

@@ -1,11 +1,17 @@
 import type { WorkerId } from '../../contract/task.js';
 import type { Batch, HostWorker, Slot, Tenant } from './host-model.js';
 
+/** A free worker is kept for a controller for at most this time, and this share of the turn that would begin instead. */
+const ANTICIPATION_MS = 20;
+const ANTICIPATION_SHARE = 0.2;
+
 export interface SlotSchedulerConfig {
   /** Number of slots that one worker serves at a time, and all of them together. */
   readonly concurrency: number;
   readonly slots: number;
   now(): number;
+  /** Has `assign` called at that time. */
+  assignAt(at: number): void;
   /** Hands a batch to a worker. */
   start(batch: Batch, worker: HostWorker): void;
 }
@@ -21,6 +27,9 @@ export class SlotScheduler {
   /** Tenants with slots that wait. */
   private readonly contenders = new Set<Tenant>();
   private readonly config: SlotSchedulerConfig;
+  /** Tenants that have given up a worker while slots waited, and when. Their next tasks may be on the way. */
+  private readonly expected = new Map<Tenant, number>();
+  private readonly lastTurnMs = new WeakMap<Tenant, number>();
   private bound = 0;
   /** The slot whose task has the host for itself. */
   private exclusive: Slot | undefined;
@@ -66,7 +75,7 @@ export class SlotScheduler {
       const slot = tenant.waiting.values().next().value as Slot;
       const { alone } = (slot.queued[0] as Batch).message;
       const worker = alone === 'host' && this.bound > 0 ? undefined : this.workerFor(slot, alone !== undefined);
-      if (!worker) return;
+      if (!worker || this.isKeptFrom(tenant)) return;
       if (alone === 'host') this.exclusive = slot;
       this.levelMs = Math.max(this.levelMs, tenant.chargedMs);
       this.bound++;
@@ -76,6 +85,34 @@ export class SlotScheduler {
       slot.boundAt = this.config.now();
       this.start(slot, worker);
     }
+    if (!this.isContended && this.expected.size > 0) this.expected.clear();
+  }
+
+  /**
+   * Whether the free workers wait for tenants that would come first. Without this, one with short tasks would lose its
+   * worker to a long task with each round trip. The idea is anticipatory scheduling (Iyer and Druschel, 2001).
+   */
+  private isKeptFrom(next: Tenant): boolean {
+    if (this.expected.size === 0) return false;
+    const patienceMs = Math.min(ANTICIPATION_MS, ANTICIPATION_SHARE * (this.lastTurnMs.get(next) ?? 0));
+    const now = this.config.now();
+    const deadlines: number[] = [];
+    for (const [tenant, since] of this.expected) {
+      // No timer is shorter than a millisecond.
+      if (since + patienceMs - now < 1 || !comesBefore(tenant, next)) this.stopExpecting(tenant);
+      else deadlines.push(since + patienceMs);
+    }
+    if (this.bound + deadlines.length < this.config.slots) return false;
+    this.config.assignAt(Math.min(...deadlines));
+    return true;
+  }
+
+  /** A tenant pays for the time in which a worker has waited for it. */
+  private stopExpecting(tenant: Tenant): void {
+    const since = this.expected.get(tenant);
+    if (since === undefined) return;
+    this.expected.delete(tenant);
+    tenant.chargedMs += Math.min(ANTICIPATION_MS, this.config.now() - since);
   }
 
   private start(slot: Slot, worker: HostWorker): void {
@@ -89,16 +126,19 @@ export class SlotScheduler {
     this.bound--;
     worker.slots.delete(slot);
     slot.worker = undefined;
+    const now = this.config.now();
     // Even in virtual time a turn costs something.
-    slot.tenant.chargedMs += Math.max(0.001, this.config.now() - slot.boundAt);
+    slot.tenant.chargedMs += Math.max(0.001, now - slot.boundAt);
+    if (this.isContended) {
+      this.lastTurnMs.set(slot.tenant, now - slot.boundAt);
+      this.expected.set(slot.tenant, now);
+    }
     if (this.exclusive === slot) this.exclusive = undefined;
   }
 
   private nextTenant(): Tenant {
-    const running = ({ active, waiting }: Tenant): number => active.size - waiting.size;
     let best: Tenant | undefined;
-    for (const each of this.contenders)
-      if (!best || (running(each) - running(best) || each.chargedMs - best.chargedMs) < 0) best = each;
+    for (const each of this.contenders) if (!best || comesBefore(each, best)) best = each;
     return best as Tenant;
   }
 
@@ -115,6 +155,10 @@ export class SlotScheduler {
     return best;
   }
 }
+
+const running = ({ active, waiting }: Tenant): number => active.size - waiting.size;
+
+const comesBefore = (a: Tenant, b: Tenant): boolean => (running(a) - running(b) || a.chargedMs - b.chargedMs) < 0;
 
 const takesTasks = ({ isRetiring, remainingTasks, batches }: HostWorker): boolean =>
   !isRetiring && remainingTasks > 0 && !batches[0]?.message.alone;

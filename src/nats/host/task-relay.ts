@@ -2,7 +2,7 @@ import type { SchedulerLike } from 'rxjs';
 import type { LeaseId, Task } from '../../contract/task.js';
 import type { Crew } from '../../crew/crew.js';
 import { forcedLoss } from '../../crew/restart-policy.js';
-import type { DeadlineTimer } from '../../dispatch/deadline-timer.js';
+import { DeadlineTimer } from '../../dispatch/deadline-timer.js';
 import { timeoutError } from '../../dispatch/task-errors.js';
 import type { Loss } from '../../link/link.js';
 import { cloneError } from '../../wire/clone-error.js';
@@ -48,17 +48,29 @@ export interface TaskRelayConfig {
 export class TaskRelay {
   readonly scheduler: SlotScheduler;
   readonly limits: DeadlineTimer;
+  private readonly wakeUp: DeadlineTimer;
   private readonly config: TaskRelayConfig;
 
   constructor(config: TaskRelayConfig) {
     this.config = config;
     const now = (): number => config.clock.now();
-    this.scheduler = new SlotScheduler({ ...config, now, start: (batch, worker) => this.start(batch, worker) });
+    this.wakeUp = new DeadlineTimer(config.clock, () => void this.scheduler.assign());
+    this.scheduler = new SlotScheduler({
+      ...config,
+      now,
+      assignAt: (at) => this.wakeUp.arm(at),
+      start: (batch, worker) => this.start(batch, worker),
+    });
     this.limits = timeLimits({
       ...config,
       workers: this.scheduler.workers,
       expired: (...what) => this.expired(...what),
     });
+  }
+
+  stopTimers(): void {
+    this.limits.disarm();
+    this.wakeUp.disarm();
   }
 
   /** Takes a frame of a worker. */
@@ -96,8 +108,10 @@ export class TaskRelay {
   revoke(slot: Slot, count: number): boolean {
     let left = count;
     for (let last = slot.queued.at(-1); last && left > 0; last = slot.queued.at(-1)) {
-      left -= last.open;
-      this.giveBack(wholeOf(last));
+      // No more than is asked for: a whole batch could go back and forth without ever beginning.
+      const part = this.config.hasWindows() ? last.open : Math.min(left, last.open);
+      left -= part;
+      this.giveBack({ batch: last, position: last.open - part, at: 0, count: part });
     }
     const { worker } = slot;
     if (left <= 0 || worker?.batches.at(-1)?.slot !== slot) return left < count;
@@ -131,7 +145,7 @@ export class TaskRelay {
     const { frame, timeouts } = batch.message;
     const size = batch.open;
     const count = hasWindows() ? size : Math.min(size, worker.remainingTasks);
-    const values = count < size ? frame.values.slice(0, count) : frame.values;
+    const values = count < frame.values.length ? frame.values.slice(0, count) : frame.values;
     const first = worker.nextLease;
     batch.first = first;
     batch.startedAt = clock.now();
@@ -227,11 +241,15 @@ export class TaskRelay {
   }
 
   private remove(batch: Batch): void {
-    const { slot, settled } = batch;
+    const { slot, inherited: names } = batch;
     const list = slot.started.delete(batch) ? (slot.worker as HostWorker).batches : slot.queued;
     list.splice(list.indexOf(batch), 1);
-    if (slot.id === INHERITED)
-      slot.tenant.send({ type: 'released', slot: INHERITED, about: aboutOf(batch, 0, settled.length) });
+    if (names)
+      slot.tenant.send({
+        type: 'released',
+        slot: INHERITED,
+        about: { names, count: names.length, attempts: undefined },
+      });
   }
 
   private lose(slot: Slot, loss: Loss, running: LeaseId[] | undefined): void {

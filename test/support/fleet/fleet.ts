@@ -191,7 +191,10 @@ export async function resultsOf(delivery: Delivery): Promise<string[]> {
 
 /** Runs a test in virtual time. Afterwards everybody must be able to leave, and no timer may be left. */
 export async function withFleet(test: (fleet: Fleet) => Promise<void>, network: InlineNatsOptions = {}): Promise<void> {
-  vi.useFakeTimers({ now: 0, toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date'] });
+  vi.useFakeTimers({
+    now: 0,
+    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],
+  });
   try {
     const fleet = new Fleet(network);
     const { append } = StreamStore.prototype;
