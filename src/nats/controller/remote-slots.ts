@@ -75,8 +75,11 @@ export class RemoteSlots {
     if (answer.type === 'timed-out') this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now());
     else if (answer.type === 'frame') {
       const { frame } = answer;
-      if (frame.type === 'returned') this.count(slot, -frame.leases.length);
-      else if (frame.type === 'outcomes') {
+      if (frame.type === 'returned') {
+        // More may wait there, for which yet another host has room.
+        host.mayYield ||= frame.leases.length > 0;
+        this.count(slot, -frame.leases.length);
+      } else if (frame.type === 'outcomes') {
         this.count(slot, -frame.values.length);
         host.tasks += frame.values.length;
         host.busyMs += frame.ranMs;

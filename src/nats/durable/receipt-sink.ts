@@ -1,9 +1,9 @@
 import type { FailedAttempt } from '../../contract/outcome.js';
 import type { Task, WorkerId } from '../../contract/task.js';
 import { isThenable } from '../../interop/is-thenable.js';
-import type { CheckedSolveOptions } from '../../options/check-options.js';
 import type { Consumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
 import type { MakeSink } from '../../results/stream-journal.js';
+import type { CheckedRun } from '../options/check-nats-options.js';
 import type { Pin, Pins } from './pins.js';
 
 /** What the sink tells the journal of its run. */
@@ -45,26 +45,32 @@ export class ReceiptSink implements ResultSink {
   private readonly journal: ReceiptEvents;
   private readonly several = new Map<Task, Several>();
   private isMuted = false;
+  private readonly leavesOrderedRest: boolean;
+  /** `seq` of the first task that is left to the next controller of an ordered run. Results behind it are, too. */
+  private gap = Number.POSITIVE_INFINITY;
 
   constructor(
     journal: ReceiptEvents,
     make: MakeSink,
     consumer: Consumer<unknown>,
-    options: CheckedSolveOptions<unknown, unknown>,
+    options: CheckedRun,
     events: SinkEvents,
   ) {
     this.journal = journal;
+    this.leavesOrderedRest = options.ordered && options.whenLeft === 'keep';
+    const isLeft = ({ task }: Receipt): boolean => task.seq > this.gap;
     const unwrapping: Consumer<unknown> = {
       get closed() {
         return consumer.closed;
       },
       next: (receipt) => {
+        if (isLeft(receipt as Receipt)) return;
         // Before the consumer runs: it may end the run, whose last checkpoint must count this result.
         this.take(receipt as Receipt);
         consumer.next((receipt as Receipt).value);
       },
     };
-    const processResult = options.processResult && processReceipt(options.processResult);
+    const processResult = options.processResult && processReceipt(options.processResult, isLeft);
     this.inner = make({ wanted: 'values', consumer: unwrapping }, { ...options, processResult }, events);
     this.timed = this.inner.timed;
   }
@@ -118,6 +124,7 @@ export class ReceiptSink implements ResultSink {
 
   cancel(tasks: readonly Task[], reason: unknown): void {
     this.journal.halted();
+    if (this.leavesOrderedRest) for (const { seq } of tasks) this.gap = Math.min(this.gap, seq);
     this.inner.cancel(tasks, reason);
   }
 
@@ -165,9 +172,10 @@ export class ReceiptSink implements ResultSink {
 }
 
 const processReceipt =
-  (process: (result: unknown, task: unknown) => unknown) =>
+  (process: (result: unknown, task: unknown) => unknown, isLeft: (receipt: Receipt) => boolean) =>
   (given: unknown, task: unknown): unknown => {
     const receipt = given as Receipt;
+    if (isLeft(receipt)) return receipt;
     const processed = process(receipt.value, task);
     const withValue = (value: unknown): Receipt => Object.assign(receipt, { value });
     return isThenable(processed) ? Promise.resolve(processed).then(withValue) : withValue(processed);

@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { chores, pass, resultsOf, withFleet } from '../support/fleet/fleet.js';
+
+describe('the next controller of a run', () => {
+  it('finds the result of a child that was handed out at its birth', () =>
+    withFleet(async (fleet) => {
+      const tasks = [{ name: 'parent', ms: 10, children: [{ name: 'child', ms: 500 }] }];
+      fleet.host();
+      const first = fleet.run(tasks);
+      await pass(100);
+      first.kill();
+      expect(await resultsOf(fleet.run(tasks))).toEqual(['child']);
+      expect(fleet.executionsOf('child')).toHaveLength(1);
+    }));
+
+  it('waits for a task that has moved on from a batch that ends sooner', () =>
+    withFleet(async (fleet) => {
+      const tasks = [{ name: 'first', ms: 5_000 }, { name: 'moved', ms: 9_000 }, ...chores(2)];
+      fleet.host();
+      const first = fleet.run(tasks, { batch: 2 });
+      await pass(100);
+      fleet.host();
+      await pass(100);
+      first.kill();
+      await resultsOf(fleet.run(tasks));
+      expect(fleet.executionsOf('moved')).toMatchObject([{ host: 'h1' }]);
+    }));
+
+  it('gets the results that an ordered run held back when it was stopped', () =>
+    withFleet(async (fleet) => {
+      const tasks = [{ name: 'slow', ms: 500 }, { name: 'quick' }];
+      const saved: string[] = [];
+      const processResult = (result: string) => `${saved.push(result)} ${result}`;
+      const options = { ordered: true, whenLeft: 'keep', processResult } as const;
+      fleet.host({ size: 2 });
+      const first = fleet.run(tasks, options);
+      await pass(100);
+      await first.pool$.terminate();
+      expect([first.results, await resultsOf(fleet.run(tasks, options))]).toEqual([[], ['1 slow', '2 quick']]);
+      expect(fleet.executions).toHaveLength(2);
+    }));
+});
