@@ -4,7 +4,7 @@ import { from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeBoth, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, range, sorted } from '../support/contract/jobs.js';
-import { all, latest } from '../support/mission.js';
+import { all, latest, until } from '../support/mission.js';
 
 describeBoth((hire) => {
   it('serves run, solve, map, iterate, transform and solveWith at the same time', async () => {
@@ -75,7 +75,10 @@ describeBoth((hire) => {
     const crew = hire({ concurrency: 3 });
     const pool = crew.open();
     expect(await Promise.all(jobs(3).map((job) => pool.run(job, { id: 'same' })))).toEqual([0, 0, 0]);
-    expect(await pool.map([{ n: 4 }, { n: 5 }], { id: () => 'same' })).toEqual([4, 4]);
+    const results = pool.map([{ n: 4, gate: 1 }, { n: 5 }], { id: () => 'same' });
+    await until(pool.status$, ({ pulled }) => pulled === 5);
+    crew.openGate(1);
+    expect(await results).toEqual([4, 4]);
     expect(crew.all('start')).toEqual([0, 4]);
   });
 

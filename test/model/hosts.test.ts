@@ -5,8 +5,8 @@ describe('a host', () => {
   it('does not pass a batch back and forth that has to wait before it begins', () =>
     withFleet(
       async (fleet) => {
-        fleet.host({ concurrency: 7 });
-        const run = fleet.run(chores(12), { maxAttempts: 1, batch: 5, queueCapacity: 4 });
+        for (const concurrency of [3, 3, 1]) fleet.host({ concurrency });
+        const run = fleet.run(chores(12), { maxAttempts: 1, batch: 5, queueCapacity: 4, ordered: true });
         await pass(5_000);
         expect(run.ending).toBe('completed');
       },
