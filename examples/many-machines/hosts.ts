@@ -21,7 +21,7 @@ export class Hosts {
     this.children[0]?.kill('SIGKILL');
   }
 
-  /** Stops all hosts. Most exit by themselves after the run, but a host that started too late waits for the next run. */
+  /** Stops all hosts. Otherwise they would wait for the next run. */
   async stop(): Promise<void> {
     for (const child of this.children) child.kill('SIGTERM');
     await Promise.all(this.exited);

@@ -7,6 +7,8 @@ import type { FeedConfig } from './plan/model/plan-state.js';
 
 /** Passes the events of a pool on to its observers. */
 export class ObserverHub {
+  /** Set if the workers are on hosts. */
+  hostOf: ((worker: WorkerId) => string | undefined) | undefined;
   private observers: readonly Observer[] = [];
   private readonly lost = new Set<WorkerId>();
   private readonly solvers = new Map<FeedId, string>();
@@ -51,7 +53,7 @@ export class ObserverHub {
     if (command.type === 'feed-over') this.solvers.delete(command.feed);
     if (this.observers.length === 0) return;
     const at = this.now();
-    for (const each of this.observers) notifyObserver(each, command, at);
+    for (const each of this.observers) notifyObserver(each, command, at, this);
   }
 
   phase(phase: Phase): void {
@@ -73,15 +75,16 @@ export class ObserverHub {
   }
 }
 
-function notifyObserver(to: Observer, command: Command, at: number): void {
+function notifyObserver(to: Observer, command: Command, at: number, { hostOf }: ObserverHub): void {
   switch (command.type) {
     case 'lease':
       return to.started?.(command.worker, command.tasks, at);
     case 'deliver':
-      return to.done?.(command.worker, command.tasks, command.times, at);
+      return to.done?.(command.worker, command.tasks, command.times, at, hostOf?.(command.worker));
     case 'ended': {
       const { task } = command;
-      return to.done?.(task.several?.worker ?? 0, [task], at - task.leasedAt, at);
+      const worker = task.several?.worker ?? 0;
+      return to.done?.(worker, [task], at - task.leasedAt, at, hostOf?.(worker));
     }
     case 'fail':
       return to.failed?.(command.task, command.last, at);

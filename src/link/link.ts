@@ -76,5 +76,5 @@ export interface OpenLink {
   /** Undefined if records cannot travel to these workers as tables. */
   readonly toTable?: ToTable | undefined;
   /** Takes what the workers print. Default: they print as usual. */
-  readonly logs?: Pick<WorkerLogs, 'connect'> | undefined;
+  readonly logs?: Omit<WorkerLogs, 'takeOver'> | undefined;
 }
