@@ -1,5 +1,6 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { inlineNats } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../../scripts/nats-server.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -18,7 +19,14 @@ async function client(): Promise<NatsConnection> {
 
 const open = async (name: string) => streamOf(await connectBroker(server().url).broker, name);
 
-describe('a stream', () => {
+const inline = inlineNats({ storageBytes: 2 ** 31 });
+
+describe.each([
+  ['a server', () => server().url],
+  ['inlineNats', () => inline],
+])('the contract of a broker, with %s', (_, connection) => {
+  const open = async (name: string) => streamOf(await connectBroker(connection()).broker, name);
+
   it('stays as it is when it is created again, and is another one after a deletion', async () => {
     const stream = await open('twice');
     const [first, rival] = await Promise.all([stream.create(2 ** 30), stream.create(2 ** 30 + 1)]);
@@ -60,14 +68,8 @@ describe('a stream', () => {
     expect(await stream.append(600)).toBe(2);
   });
 
-  it('refuses replicas without a cluster', async () => {
-    await expect((await open('alone')).create(1_000, 3)).rejects.toMatchObject({ kind: 'refused' });
-  });
-});
-
-describe('a reader', () => {
   it('reads messages of the maximum size, more than flow control lets pass at once', async () => {
-    const broker = await connectBroker(server().url).broker;
+    const broker = await connectBroker(connection()).broker;
     const stream = streamOf(broker, 'large');
     await stream.create();
     for (let last = 0; last < 8; last++) await stream.append(broker.maxMessageBytes, last);
@@ -90,6 +92,37 @@ describe('a reader', () => {
     await expect.poll(stream.info, PATIENT).toMatchObject({ readers: 1 });
   });
 
+  it('counts from 1, and goes on counting after a purge', async () => {
+    const stream = await open('counted');
+    expect(await stream.create(1_000)).toMatchObject({ first: 0, last: 0, maxBytes: 1_000, readers: 0 });
+    await stream.purge((await stream.append()) + 1);
+    expect(await stream.info()).toMatchObject({ first: 2, last: 1 });
+    expect(await stream.append(1, 1)).toBe(2);
+  });
+
+  it('delivers in order to those who listen, also what is published just before leaving', async () => {
+    const sender = connectBroker(connection());
+    const receiver = await connectBroker(connection()).broker;
+    const heard: number[] = [];
+    const listen = (subject: string) => receiver.subscribe(subject, (bytes) => heard.push(...bytes));
+    listen('news');
+    listen('news')();
+    listen('other');
+    // After an answer, the server knows the subscriptions.
+    await expect(streamOf(receiver, 'none').info()).rejects.toBeDefined();
+    for (const byte of [1, 2, 3]) (await sender.broker).publish('news', Uint8Array.of(byte));
+    await sender.leave();
+    await expect.poll(() => heard, PATIENT).toEqual([1, 2, 3]);
+  });
+});
+
+describe('a stream', () => {
+  it('refuses replicas without a cluster', async () => {
+    await expect((await open('alone')).create(1_000, 3)).rejects.toMatchObject({ kind: 'refused' });
+  });
+});
+
+describe('a reader', () => {
   it('goes on after its consumer was deleted by hand', async () => {
     const stream = await open('robbed');
     await stream.create();

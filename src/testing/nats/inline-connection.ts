@@ -6,7 +6,7 @@ import type { Conditions, InlineMessage } from './inline-nats-options.js';
 import { type Answer, fault, type StreamStore } from './stream-store.js';
 
 /** How long a request waits for its answer. */
-const REQUEST_MS = 2_000;
+const REQUEST_MS = 1_500;
 /** How long a reader of a stream takes to notice that it has missed a message. */
 const GAP_MS = 100;
 
