@@ -238,6 +238,7 @@ export default defineConfig({
       project('faults', 30_000, 1),
       processes(),
       ...manyMachines(),
+      project('contract', 30_000, 2),
       ...addons(),
       project('package', 480_000, 3),
       ...frameworks(),

@@ -12,6 +12,7 @@ import type { DownFrame } from '../../wire/worker-frames.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import { encode } from '../protocol/codec.js';
 import type { Joined, LogMessage, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
+import { SharedGate } from '../shared/shared-gate.js';
 import { HostRegistry } from './host-registry.js';
 import type { JournalPort } from './journal-port.js';
 import type { RemoteHost } from './remote-host.js';
@@ -43,6 +44,7 @@ export class RemoteCrew implements PoolCrew {
   private readonly connector: Connector;
   private readonly leader: CrewLeader;
   private readonly slots: RemoteSlots;
+  private readonly gate: SharedGate | undefined;
   private readonly disconnect: (done: () => void) => void;
   private readonly shown = new Set<RemoteHost>();
   private readonly broadcasts: unknown[] = [];
@@ -53,6 +55,7 @@ export class RemoteCrew implements PoolCrew {
   private lastLost = '';
   private isInHaste = false;
   private isParting = false;
+  private haveTasksEnded = false;
   private isClosing = false;
 
   constructor(options: CheckedController, connector: Connector, leader: CrewLeader) {
@@ -64,6 +67,17 @@ export class RemoteCrew implements PoolCrew {
     this.meter = new ThroughputMeter(clock.now(), 1);
     this.engine = assemblePool(options, clock, () => this);
     this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now());
+    const { shared } = options;
+    this.gate =
+      shared &&
+      new SharedGate({
+        options,
+        shared,
+        connector,
+        controller: this.id,
+        engine: this.engine,
+        failed: (error) => leader.failed(error),
+      });
     if (options.logs === 'capture') this.engine.observe(this.lastLines);
     this.disconnect = connector.connect({
       role: 'controller',
@@ -82,6 +96,7 @@ export class RemoteCrew implements PoolCrew {
   invite(broker: Broker, run?: StoredRun, isLeading: () => boolean = () => true): HostRegistry {
     const { name: pool, ackWait, hostTimeout, grace, stopTimeout, logs } = this.options;
     const heartbeatMs = Math.min(ackWait, hostTimeout, 3_000) / HEARTBEATS;
+    this.gate?.permits.replica.log.connect(broker);
     this.registry = new HostRegistry({
       broker,
       clock: this.connector.clock,
@@ -105,7 +120,10 @@ export class RemoteCrew implements PoolCrew {
   part(parting: Parting, done: () => void): void {
     this.isParting = true;
     if (!this.registry) return done();
-    this.registry.part(parting, done);
+    this.registry.part(parting, () => {
+      this.haveTasksEnded = parting.how !== 'kept' && !this.isInHaste;
+      done();
+    });
     if (this.isInHaste) this.registry.abandon();
   }
 
@@ -113,10 +131,14 @@ export class RemoteCrew implements PoolCrew {
   close(): void {
     if (this.isClosing) return;
     this.isClosing = true;
-    this.disconnect(() => {
-      this.isEmpty = true;
-      this.engine.changed();
-    });
+    const disconnect = (): void =>
+      this.disconnect(() => {
+        this.isEmpty = true;
+        this.engine.changed();
+      });
+    if (this.gate)
+      this.gate.permits.close(!this.haveTasksEnded, this.isInHaste ? 0 : this.options.stopTimeout, disconnect);
+    else disconnect();
   }
 
   get size(): number {
@@ -139,6 +161,7 @@ export class RemoteCrew implements PoolCrew {
   }
 
   send(slot: WorkerId, frame: DownFrame): void {
+    if (frame.type === 'tasks') this.gate?.checkKey(slot, frame.first);
     this.slots.send(slot, frame);
   }
 

@@ -1,9 +1,10 @@
+import type { InlineNats } from 'rearguard/testing';
 import { onTestFinished } from 'vitest';
 import type { Broker, Reply, StreamInfo } from '../../../src/contract/broker.js';
 import { natsConnector } from '../../../src/nats/broker/nats-connector.js';
 
 /** Connects for the time of one test. */
-export function connectBroker(given: Parameters<typeof natsConnector>[0]) {
+export function connectBroker(given: Parameters<typeof natsConnector>[0] | InlineNats) {
   let connected: (broker: Broker) => void = () => undefined;
   let failed: (error: unknown) => void = () => undefined;
   let back: () => void = () => undefined;
@@ -13,7 +14,8 @@ export function connectBroker(given: Parameters<typeof natsConnector>[0]) {
   const failure = new Promise<unknown>((resolve) => {
     failed = resolve;
   });
-  const disconnect = natsConnector(given).connect({
+  const connector = typeof given === 'object' && 'connector' in given ? given.connector : natsConnector(given);
+  const disconnect = connector.connect({
     role: 'host',
     pool: 'test',
     name: 'one',
