@@ -6,7 +6,14 @@
  */
 
 export type { BatchContext, SolveBatch } from './contract/batch-solver.js';
-export type { Percentiles, Phase, PoolStatus, SolverStatus, WorkerStatus } from './contract/pool-status.js';
+export type {
+  HostDetails,
+  Percentiles,
+  Phase,
+  PoolStatus,
+  SolverStatus,
+  WorkerStatus,
+} from './contract/pool-status.js';
 export type { MemberState } from './contract/quorum.js';
 export type { Several, Solve, Solved, Steps, TaskContext } from './contract/solver.js';
 export { type Instrumentable, type InstrumentOptions, instrument } from './otel/instrument.js';

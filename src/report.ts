@@ -5,7 +5,14 @@
  * @group Reference
  */
 
-export type { Percentiles, Phase, PoolStatus, SolverStatus, WorkerStatus } from './contract/pool-status.js';
+export type {
+  HostDetails,
+  Percentiles,
+  Phase,
+  PoolStatus,
+  SolverStatus,
+  WorkerStatus,
+} from './contract/pool-status.js';
 export type { MemberState } from './contract/quorum.js';
 export type { Reportable } from './report/observed-pool.js';
 export { report } from './report/report.js';

@@ -5,7 +5,14 @@
  * @group Reference
  */
 
-export type { Percentiles, Phase, PoolStatus, SolverStatus, WorkerStatus } from './contract/pool-status.js';
+export type {
+  HostDetails,
+  Percentiles,
+  Phase,
+  PoolStatus,
+  SolverStatus,
+  WorkerStatus,
+} from './contract/pool-status.js';
 export type { MemberState } from './contract/quorum.js';
 export type { ProgressScreen } from './terminal/screen.js';
 export { type Progress, type ProgressOptions, showProgress, type Watched } from './terminal/show-progress.js';

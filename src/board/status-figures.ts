@@ -9,7 +9,8 @@ export const isOfHost = (status: AnyStatus): status is HostStatus => 'host' in s
 
 /** Tasks without an outcome. Those that the scheduler still has are included if `total` tells of them. */
 export function lagOf({ phase, total = 0, pulled, enqueued, done, failed, cancelled }: PoolStatus): number {
-  if (phase === 'stopped' || phase === 'failed') return 0;
+  // A controller that waits for the lead has pulled nothing: its `total` is the work of another.
+  if (pulled === 0 || phase === 'stopped' || phase === 'failed') return 0;
   return Math.max(total, pulled + enqueued) - done - failed - cancelled;
 }
 

@@ -33,6 +33,7 @@ describe('the metrics', () => {
 
   it.each([
     [{}, 10],
+    [{ total: 1_000, pulled: 0, done: 0 }, 0],
     [{ total: 1_000 }, 910],
     [{ total: 1_000, phase: 'failed' }, 0],
   ] as const)('have, with %o, a lag of %i', async (more, lag) => {

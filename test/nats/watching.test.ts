@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { context, propagation, trace as tracing } from '@opentelemetry/api';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
-import type { DeadLetter, LogLine } from 'rearguard';
+import { type DeadLetter, drainOnSignals, type LogLine } from 'rearguard';
 import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
 import { instrument } from 'rearguard/otel';
 import { report, trace } from 'rearguard/report';
@@ -106,6 +106,23 @@ it('the report, the trace, the status and the progress know the host', async () 
     failures: [{ host: 'one', printed: ['last words'] }],
   });
   expect(readFileSync(events, 'utf8').match(/"host":"one"/g)).toHaveLength(2);
+});
+
+it('a signal ends a stored run, and each task is either done or given up', async () => {
+  onTestFinished(() => {
+    process.exitCode = undefined;
+  });
+  const scheduler = Array.from({ length: 10 }, (_, value) => ({ do: 'echo', value }));
+  const pool$ = natsPool<unknown, unknown>({ ...served(), scheduler, resultCapacity: 2 });
+  drainOnSignals(pool$, { signals: ['SIGWINCH'] });
+  const done: unknown[] = [];
+  const error = await pool$
+    .forEach((value) => {
+      if (done.push({ do: 'echo', value }) === 1) process.emit('SIGWINCH');
+    })
+    .catch((thrown) => thrown);
+  expect(error.name).toBe('PoolClosedError');
+  expect([...done, ...error.givenUp].sort((a, b) => a.value - b.value)).toEqual(scheduler);
 });
 
 it('a span names its host, and is the parent of those that the solver makes there', async () => {
