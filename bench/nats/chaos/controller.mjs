@@ -1,21 +1,30 @@
-// The controller of the chaos run. It writes every result to a file and reports when the run is complete. It may be killed at any line.
-import { appendFileSync } from 'node:fs';
+// The controller of the chaos run. It writes every outcome to a file and reports when the run is complete. It may be killed at any line.
+import { appendFileSync, existsSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { natsPool } from '../../../dist/node/nats.js';
+import { optionsOf, taskOf } from './workload.mjs';
 
-const { url, count, ms, bytes, life, results } = JSON.parse(process.argv[2]);
+const settings = JSON.parse(process.argv[2]);
+const { url, tasks, bytes, life, results, calm } = settings;
 
 const ballast = 'x'.repeat(bytes);
-
-function* tasks(from) {
-  for (let n = from; n < count; n++) yield { n, ms, ballast };
-}
+const record = (outcome) => appendFileSync(results, `${life} ${outcome}\n`);
 
 const pool$ = natsPool({
   connection: url,
   name: 'chaos',
-  scheduler: tasks,
-  queueCapacity: 200,
-  ackWait: 1_000,
+  async *scheduler(from) {
+    for (let n = from; n < tasks; n++) yield { ...taskOf(n, settings), ballast };
+    // The run must not be over before the last kill.
+    while (!existsSync(calm)) await pause(20);
+  },
+  ...optionsOf(settings),
+  deadLetters: { next: ({ task }) => record(`${task.id}/failed`) },
+  // Every kill may hit the same task.
+  maxAttempts: settings.kills + 3,
+  queueCapacity: 100,
+  resultCapacity: 100,
+  ackWait: 1_500,
   leaseTimeout: 500,
 });
 let status;
@@ -23,8 +32,7 @@ pool$.status$.subscribe((now) => {
   status = now;
 });
 pool$.subscribe({
-  next: ({ n, square, ballast: { length } }) =>
-    appendFileSync(results, `${life} ${n} ${length === bytes ? square : 'short'}\n`),
+  next: (value) => record(value.ballast === ballast ? value.outcome : 'damaged'),
   error: (error) => process.send({ failed: `${error.stack ?? error}`, status }, () => process.disconnect()),
   complete: () => process.send({ complete: true, status }, () => process.disconnect()),
 });

@@ -1,14 +1,16 @@
-// A host of the chaos run. It ends when the run does.
+// A host of the chaos run.
 import { serveWorkers } from '../../../dist/node/nats.js';
 
-const { url, slots, begun } = JSON.parse(process.argv[2]);
+const { url, slots, attempts, name, ms } = JSON.parse(process.argv[2]);
 
 const host = serveWorkers({
   connection: url,
   name: 'chaos',
   worker: new URL('./chaos.worker.mjs', import.meta.url),
-  size: slots,
-  setupData: { begun, host: process.pid },
+  size: Math.min(2, slots),
+  concurrency: Math.ceil(slots / 2),
+  slots,
+  setupData: { attempts, name, ms },
 });
 process.send('ready');
 await host.closed.catch((error) => process.send({ failed: `${error.stack ?? error}` }));

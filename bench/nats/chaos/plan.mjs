@@ -1,14 +1,20 @@
 // Plans from a seed what is killed, and when.
 const VICTIMS = ['host', 'controller', 'server', 'all'];
-const EVERY_MS = 900;
 
-/** @returns {{ victim: 'host' | 'controller' | 'server' | 'all', afterMs: number, downMs: number, which: number }[]} */
+/**
+ * A kill comes `afterMs` after the share `progress` of the tasks is done.
+ * @returns {{ victim: 'host' | 'controller' | 'server' | 'all', progress: number, afterMs: number, downMs: number, which: number }[]}
+ */
 export function planOf(seed, kills) {
   const random = seeded(seed);
+  // The first four kills are one of each kind.
+  const unused = [...VICTIMS];
   return Array.from({ length: kills }, (_, index) => ({
-    // Every fourth kill takes the next kind in turn, so that all kinds occur within 16 kills.
-    victim: index % 4 === 0 ? VICTIMS[Math.floor(index / 4) % 4] : VICTIMS[Math.floor(random() * 4)],
-    afterMs: EVERY_MS * (0.5 + random()),
+    victim: unused.splice(Math.floor(random() * unused.length), 1)[0] ?? VICTIMS[Math.floor(random() * 4)],
+    // Every third kill strikes while the run still starts, or recovers from the last one.
+    ...(random() < 1 / 3
+      ? { progress: 0, afterMs: 1_500 * random() }
+      : { progress: (index + random()) / kills, afterMs: 0 }),
     downMs: 100 + 600 * random(),
     which: Math.floor(random() * 2),
   }));

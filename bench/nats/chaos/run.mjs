@@ -1,5 +1,5 @@
 // Runs one seed: starts a server, a controller and two hosts in separate processes, and kills them as planned.
-import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -14,30 +14,34 @@ const HOSTS = 2;
 /** Without progress for this long, the run hangs. */
 const HANG_MS = 30_000;
 
-export async function runSeed({ seed, tasks, ms, kills, slots, bytes }) {
+export async function runSeed(settings) {
+  const { seed, tasks, kills } = settings;
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-chaos-'));
-  const [results, begun] = ['results', 'begun'].map((name) => join(folder, name));
-  for (const file of [results, begun]) writeFileSync(file, '');
+  const [results, attempts, calm] = ['results', 'attempts', 'calm'].map((name) => join(folder, name));
+  for (const file of [results, attempts]) writeFileSync(file, '');
   const server = await startNatsServer();
-  const world = { controller: undefined, hosts: [], lives: 0, failures: [] };
+  const world = { controller: undefined, hosts: [], lives: 0, hostsStarted: 0, failures: [] };
   const over = withResolvers();
   const startedAt = performance.now();
 
   const startController = async () => {
-    const settings = { url: server.url, count: tasks, ms, bytes, life: world.lives++, results };
-    world.controller = await startHost(CONTROLLER, settings, (message) => {
+    const given = { ...settings, url: server.url, life: world.lives++, results, calm };
+    world.controller = await startHost(CONTROLLER, given, (message) => {
       if (message.failed || message.complete) over.resolve(message);
     });
   };
   const startWorkers = async (at) => {
-    world.hosts[at] = await startHost(HOST, { url: server.url, slots, begun }, ({ failed }) => {
+    const name = world.hostsStarted++;
+    const host = await startHost(HOST, { ...settings, url: server.url, attempts, name }, ({ failed }) => {
       if (failed) world.failures.push(failed);
     });
+    world.hosts[at] = { ...host, name };
   };
   const strike = async ({ victim, downMs, which }) => {
     const dies = (who) => victim === who || victim === 'all';
     const controllerDies = dies('controller');
     const hostsThatDie = victim === 'all' ? world.hosts.map((_, at) => at) : victim === 'host' ? [which] : [];
+    for (const at of hostsThatDie) appendFileSync(attempts, `killed ${world.hosts[at].name}\n`);
     await Promise.all([
       dies('server') && server.kill(),
       controllerDies && world.controller.kill(),
@@ -50,22 +54,29 @@ export async function runSeed({ seed, tasks, ms, kills, slots, bytes }) {
 
   try {
     await Promise.all([startController(), ...Array.from({ length: HOSTS }, (_, at) => startWorkers(at))]);
+    hang(results).then(over.resolve);
     let ended;
     over.promise.then((message) => {
       ended = message;
     });
     let struck = 0;
     for (const kill of planOf(seed, kills)) {
+      while (!ended && linesOf(results).length < kill.progress * tasks) await pause(20);
       await Promise.race([pause(kill.afterMs), over.promise]);
       if (ended) break;
       await strike(kill);
       struck++;
     }
-    const end = await Promise.race([over.promise, hang([results, begun])]);
-    const { complaints, ...facts } = judge({ results, begun, count: tasks, status: end.status });
+    writeFileSync(calm, '');
+    const end = await over.promise;
+    const { complaints, ...facts } = judge(settings, {
+      results: linesOf(results),
+      attempts: linesOf(attempts),
+      status: end.status,
+    });
     if (end.failed) complaints.push(end.failed);
     if (end.hung) complaints.push(`nothing has moved for ${HANG_MS / 1_000} s`);
-    if (struck < kills) complaints.push(`was over after ${struck} kills: give it more --tasks`);
+    if (struck < kills) complaints.push(`was over after ${struck} kills`);
     complaints.push(...world.failures);
     return { seed, struck, seconds: (performance.now() - startedAt) / 1_000, ...facts, complaints };
   } finally {
@@ -75,11 +86,13 @@ export async function runSeed({ seed, tasks, ms, kills, slots, bytes }) {
   }
 }
 
-/** Resolves when none of the files has grown for `HANG_MS`. */
-async function hang(files) {
+const linesOf = (file) => readFileSync(file, 'utf8').split('\n').slice(0, -1);
+
+/** Resolves when the file has not grown for `HANG_MS`. */
+async function hang(file) {
   let size = -1;
   for (let quietSince = performance.now(); performance.now() - quietSince < HANG_MS; ) {
-    const now = files.reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0);
+    const now = statSync(file, { throwIfNoEntry: false })?.size;
     if (now !== size) quietSince = performance.now();
     size = now;
     await pause(250, undefined, { ref: false });
