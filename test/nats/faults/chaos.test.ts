@@ -1,15 +1,18 @@
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { runSeed } from '../../../bench/nats/chaos/run.mjs';
+import { FEATURES } from '../../../bench/nats/chaos/workload.mjs';
 
-// For more seeds and more tasks, run `npm run chaos:nats`.
-test('ten kills of hosts, controller, server and all of them lose no task and double none', async () => {
-  const { struck, lost, doubled, complaints } = await runSeed({
-    seed: 1,
-    tasks: 2_400,
-    ms: 20,
-    kills: 10,
-    slots: 2,
-    bytes: 0,
-  });
-  expect({ struck, lost, doubled, complaints }).toEqual({ struck: 10, lost: 0, doubled: 0, complaints: [] });
-}, 180_000);
+// For ten seeds and more tasks, run `npm run chaos:nats`.
+test.concurrent.for([
+  { what: 'all features, ordered', seed: 1, features: FEATURES },
+  { what: 'all features, by priority', seed: 2, features: FEATURES },
+  // With keys, a new controller begins only when no task of the last one runs.
+  { what: 'no keys', seed: 3, features: FEATURES.filter((feature) => feature !== 'key') },
+])(
+  'five kills of hosts, controller and server break no promise: $what',
+  { timeout: 180_000 },
+  async (settings, { expect }) => {
+    const { struck, complaints } = await runSeed({ ...settings, tasks: 400, ms: 10, kills: 5, slots: 8, bytes: 0 });
+    expect({ struck, complaints }).toEqual({ struck: 5, complaints: [] });
+  },
+);

@@ -8,13 +8,14 @@ const TASKS = 300;
 const cluster = natsCluster();
 expectNoChildLeft();
 
-it('loses nothing when the server that leads the tasks is killed', async () => {
+it.each(['RESULTS', 'STATE'])('loses nothing when the server that leads %s is killed', async (kind) => {
+  await cluster().healthy();
   const run = distributed(cluster().urls.join(','), { tasks: TASKS, ms: 20 });
   run.host();
   run.host();
-  const controller = run.controller({ replicas: 3 });
+  const controller = run.controller({ replicas: 3, staysOpen: true });
   await taken(controller, 50);
-  const leader = await cluster().leaderOf(`RG_${run.name}_main_TASKS`);
+  const leader = await cluster().leaderOf(`RG_${run.name}_main_${kind}`);
   await leader.kill();
   await complete(controller);
   await leader.start();

@@ -1,9 +1,9 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { expectNoChildLeft } from '../../support/nats/child.js';
 import { natsCluster } from '../../support/nats/cluster.js';
-import { complete, distributed, expectExact } from '../../support/nats/runs.js';
+import { complete, distributed, expectExact, taken } from '../../support/nats/runs.js';
 
 /** Error code of the server. */
 const NO_PEERS = 10005;
@@ -11,18 +11,19 @@ const NO_PEERS = 10005;
 const cluster = natsCluster();
 expectNoChildLeft();
 
-it('sets out when enough servers are there for the replicas', async () => {
+it('begins although a server for the replicas is away at first', async () => {
   const [away, ...others] = cluster().nodes;
   await away?.stop();
   const nc = await connect({ servers: others.map(({ url }) => url) });
+  onTestFinished(() => nc.close());
   const jsm = await jetstreamManager(nc, { checkAPI: false });
   let probes = 0;
-  // Until the other servers notice that this one is away, they still place streams on it.
+  // Wait until the others have noticed. Then 2.10 refuses three replicas, and 2.15 places one on the absent server.
   await vi.waitUntil(
     async () => {
       const name = `probe-${++probes}`;
-      const refusal = await jsm.streams.add({ name, subjects: [name], num_replicas: 3 }).catch((error) => error);
-      return refusal.code === NO_PEERS;
+      const answer = await jsm.streams.add({ name, subjects: [name], num_replicas: 3 }).catch((error) => error);
+      return answer.code === NO_PEERS || (!nc.info?.version.startsWith('2.10.') && answer.created !== undefined);
     },
     { timeout: 30_000 },
   );
@@ -37,9 +38,8 @@ it('sets out when enough servers are there for the replicas', async () => {
   });
   run.host();
   const controller = run.controller({ replicas: 3 });
-  await refused;
+  await Promise.race([refused, taken(controller, 10)]);
   await away?.start();
   await complete(controller);
   expect(expectExact(run, 10)).toBe(0);
-  await nc.close();
 });

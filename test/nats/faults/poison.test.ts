@@ -13,9 +13,9 @@ const server = natsServer();
 expectNoChildLeft();
 
 it.each([
-  ['alone in its chunk', 1],
-  ['among others in its chunk', 8],
-])('a task that kills every host fails, %s, and takes no other with it', async (_, chunk) => {
+  ['alone in its batch', 1],
+  ['among others in its batch', 8],
+])('a task that kills every host fails, %s, and takes no other with it', async (_, batch) => {
   const run = distributed(server().url, { tasks: 0, ms: 0 });
   let deaths = 0;
   let over = false;
@@ -36,7 +36,7 @@ it.each([
     connection: server().url,
     name: run.name,
     scheduler: (from) => tasks.slice(from),
-    chunk,
+    batch,
     deadLetters: { next: (letter) => letters.push(letter) },
     ...QUICK,
   });
@@ -54,7 +54,7 @@ it.each([
 it('a task that may be begun once only is not begun a second time by another host', async () => {
   const run = distributed(server().url, { tasks: 200, ms: 40 });
   const first = run.host();
-  const controller = run.controller({ maxAttempts: 1, chunk: 1, keepGoing: true });
+  const controller = run.controller({ maxAttempts: 1, batch: 1, keepGoing: true });
   await first.message(({ done = 0 }: { done?: number }) => done >= 10);
   await first.kill();
   run.host();

@@ -80,7 +80,8 @@ function watched(child: ChildProcess): NatsChild {
     },
     exited,
     send: (message) => {
-      child.send(message);
+      // The process may have ended.
+      child.send(message, () => undefined);
     },
     message: <M>(wanted: (message: M) => boolean) =>
       new Promise<M>((resolve, reject) => {

@@ -12,10 +12,10 @@ export const QUICK = { ackWait: 1_000, hostTimeout: 1_000, leaseTimeout: 600 };
 export const natsWorker: URL = fixture('nats.worker.mjs');
 
 /** Messages from the controller fixture. */
-export type ControllerSays = { phase?: string; done?: number; taken?: number; complete?: boolean; failed?: string };
+export type ControllerSays = { phase?: string; done?: number; taken?: number; complete?: boolean; error?: string };
 
 /** Messages from the host fixture. */
-export type HostSays = { phase?: string; held?: number; done?: number; duplicates?: number; closed?: boolean };
+export type HostSays = { phase?: string; held?: number; done?: number; closed?: boolean };
 
 /** One run whose controllers and hosts are separate processes. */
 export interface Run {
@@ -70,11 +70,17 @@ export function expectExact(run: Run, tasks: number): number {
   return results.length - tasks;
 }
 
-export const complete = (controller: NatsChild): Promise<unknown> =>
-  controller.message(({ complete, failed }: ControllerSays) => {
-    if (failed) throw new Error(failed);
-    return complete === true;
-  });
+/** Resolves with the error with which a controller or a host ends, as text, or with undefined if it has none. */
+export async function failure(child: NatsChild): Promise<string | undefined> {
+  const isEnd = (says: object): boolean => 'error' in says || 'complete' in says || 'closed' in says;
+  return (await child.message<ControllerSays>(isEnd)).error;
+}
+
+/** Waits until the run is complete. A controller with `staysOpen` waits for this call, so a fault cannot come too late. */
+export async function complete(controller: NatsChild): Promise<void> {
+  controller.send('finish');
+  expect(await failure(controller)).toBeUndefined();
+}
 
 /** Waits until the controller has received `count` results. */
 export const taken = (controller: NatsChild, count: number): Promise<unknown> =>

@@ -1,0 +1,66 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { natsPool, openNatsPool, RunDeletedError } from 'rearguard/nats';
+import { firstValueFrom, NEVER, startWith } from 'rxjs';
+import { expect, it } from 'vitest';
+import { latest, until } from '../../support/mission.js';
+import { endOf, hosted, numbers, resultsOf } from '../../support/nats/hosted.js';
+import { natsServer } from '../../support/nats/server.js';
+
+const ackWait = 1_500;
+
+const server = natsServer();
+
+it.each(['kill', 'stop'] as const)(
+  'no task runs twice if the server is away for longer than ackWait: %s',
+  async (how) => {
+    const { pool, host } = hosted(server().url);
+    const calls = openNatsPool({ ...pool, ackWait });
+    const call = calls.run({ n: 7, ms: ackWait + 300 });
+    const scheduler = numbers(3).map((n) => ({ n, ms: ackWait + 300 }));
+    const results = resultsOf(natsPool({ ...pool, scheduler, ordered: true, ackWait, leaseTimeout: 500 }));
+    await until(host.status$, ({ held, done }) => held + done === 4);
+    await server()[how]();
+    await until(host.status$, ({ held }) => held === 0);
+    await server().start();
+    expect([await call, await results]).toEqual([7, [0, 1, 2]]);
+    await calls.close();
+    await host.close();
+    expect(latest(host.status$)).toMatchObject({ done: 4, redelivered: 0 });
+  },
+);
+
+it('tasks and results that were on their way arrive once', async () => {
+  const { pool, host } = hosted(server().url);
+  const pool$ = natsPool({
+    ...pool,
+    scheduler: numbers(2_000),
+    ordered: true,
+    resultCapacity: 200,
+    async processResult(n: number) {
+      if (n % 500 === 250) await server().kill().then(server().start);
+      return n;
+    },
+  });
+  expect(await resultsOf(pool$)).toEqual(numbers(2_000));
+  await host.close();
+  expect(latest(host.status$)).toMatchObject({ done: 2_000, redelivered: 0 });
+});
+
+it('a server that comes back without its storage is not taken for one that is still starting', async () => {
+  const { pool, host } = hosted(server().url);
+  const pool$ = natsPool({ ...pool, scheduler: NEVER.pipe(startWith(0)), leaseTimeout: 30_000 });
+  const end = endOf(pool$);
+  await firstValueFrom(pool$);
+  await server().kill();
+  rmSync(join(server().folder, 'store'), { recursive: true });
+  await server().start();
+  expect(await end).toBeInstanceOf(RunDeletedError);
+  await expect(host.closed).rejects.toBeInstanceOf(RunDeletedError);
+});
+
+it('an ackWait in which signs of life cannot come is refused', () => {
+  expect(() => natsPool({ connection: server().url, name: 'hasty', scheduler: [], ackWait: 499 })).toThrow(
+    /ackWait.*500.*499/,
+  );
+});
