@@ -21,6 +21,8 @@ export class RemoteSlots {
   private readonly now: () => number;
   /** Number of unanswered tasks of each slot that has any. */
   private readonly inHand = new Map<WorkerId, number>();
+  /** Slots whose task is to have the host for itself, and has not begun. */
+  private readonly awaitingHost = new Set<WorkerId>();
   /** The host whose message is being handled. */
   private speaker: string | undefined;
 
@@ -73,6 +75,7 @@ export class RemoteSlots {
     if (!this.placement.hostOf(slot)) return;
     this.speaker = host.name;
     if (answer.type === 'timed-out') this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now());
+    else if (answer.type === 'begun') this.awaitingHost.delete(slot);
     else if (answer.type === 'frame') {
       const { frame } = answer;
       if (frame.type === 'returned') this.count(slot, -frame.leases.length);
@@ -115,6 +118,7 @@ export class RemoteSlots {
    * run alone: a batch of tiny tasks does so only for its last attempt.
    */
   private blame(slot: WorkerId): LeaseId[] {
+    if (this.awaitingHost.has(slot)) return [];
     const held = this.held(slot);
     const isBatch = held.length > 1 && !this.dispatcher.state.windows;
     return held.flatMap(([lease, task]) => {
@@ -144,6 +148,7 @@ export class RemoteSlots {
           const onHost = { ...loss, host: host.name };
           dispatcher.apply({ type: 'worker-lost', worker, loss: onHost, running: running(worker), at: this.now() });
         } else dispatcher.apply({ type: 'worker-gone', worker });
+        this.awaitingHost.delete(worker);
         observers.workerLeft(worker);
       }
     });
@@ -163,7 +168,10 @@ export class RemoteSlots {
       const leases = tasks.map((_, at) => frame.first + at);
       return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries?.waitMs });
     }
-    host.channel.send(batchMessage(state, slot, frame, tasks, entries));
+    const message = batchMessage(state, slot, frame, tasks, entries);
+    host.channel.send(message);
+    if (message.alone === 'host') this.awaitingHost.add(slot);
+    else this.awaitingHost.delete(slot);
     this.count(slot, tasks.length);
     host.report();
   }

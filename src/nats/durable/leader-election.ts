@@ -117,6 +117,7 @@ export class LeaderElection {
     store.state.append(packet as Uint8Array, info.last, (...[fault, sequence]) => {
       if (this.isOver) return;
       if (!fault) this.win(record, sequence);
+      else if (fault.kind === 'full' && info.last === 0) store.state.delete(() => store.fail(store.state, fault));
       else if (fault.kind === 'full' || fault.kind === 'refused') store.fail(store.state, fault);
       // If only the reply was lost, the claim is read back.
       else this.poll(RETRY_MS / 5);

@@ -96,7 +96,9 @@ export class LeaderLease {
       if (info?.created !== this.lead.info.created) {
         // While this controller was away, another one may have finished the run.
         this.isDeleted = this.wasAwake;
-        return this.isDeleted ? store.deleted(store.state) : replaced();
+        if (this.isDeleted) return store.deleted(store.state);
+        const why = 'another controller has taken this run over and ended it, or the server has lost the stream';
+        return store.failed(new ReplacedError(`${store.state.name} has gone while this controller was silent: ${why}`));
       }
       if (info.last > this.last + 1) return replaced();
       if (info.last < this.last) this.behindSince ??= this.now;

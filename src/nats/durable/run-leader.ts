@@ -112,6 +112,7 @@ export class RunLeader {
     }
     const { runId, epoch } = this.config.lead.record;
     const { last, maxBytes } = this.found as StreamInfo;
+    if (position > Math.max(this.read, last) + 1) this.resultsAreGone();
     const packet = readPacket(bytes);
     if (packet?.session.startsWith(`${runId}.${epoch}.`)) this.registry?.receive(packet, position);
     else if (packet?.session.startsWith(`${runId}.`)) this.takeover?.receive(packet, position);
@@ -183,8 +184,13 @@ export class RunLeader {
     store.info(store.results, (info) => {
       this.isInspecting = false;
       const isIntact = info?.created === created && info.first <= this.read + 1 + this.unread.length;
-      // A controller that has taken over deletes things, too.
-      if (!isIntact) this.checkpoint(() => store.deleted(store.results));
+      if (!isIntact) this.resultsAreGone();
     });
+  }
+
+  private resultsAreGone(): void {
+    const { store } = this.config;
+    // A controller that has taken over deletes things, too. Then the checkpoint fails.
+    this.checkpoint(() => store.deleted(store.results));
   }
 }

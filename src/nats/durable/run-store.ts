@@ -7,6 +7,8 @@ import { Timers } from '../protocol/timers.js';
 export const RETRY_MS = 50;
 /** How long a server may be unable to create a stream. */
 const SETUP_MS = 30_000;
+/** Of `storageBytes`, for each stream. Servers have round limits: a half could use one up, and leave the next stream nothing. */
+const SHARE = 0.45;
 const MIN_STREAM_BYTES = 2 ** 16;
 
 /** The two streams of a run, with requests that are repeated while the server does not answer. */
@@ -31,7 +33,7 @@ export class RunStore {
     this.results = streamOfRun(broker, options.name, options.run, 'results');
   }
 
-  /** Creates a stream unless it exists. It reserves its room, so nothing else on the server can take it; on a small server less. */
+  /** Creates a stream unless it exists. It reserves its room, on a small server less. Only a stream without a limit can take that room away. */
   create(stream: BrokerStream, done: (info: StreamInfo) => void): void {
     const { replicas, storageBytes } = this.options;
     const { clock } = this.connector;
@@ -45,7 +47,7 @@ export class RunStore {
         else if (fault.kind === 'full' || fault.kind === 'refused' || clock.now() > until) this.fail(stream, fault);
         else this.timers.after(RETRY_MS, () => attempt(maxBytes));
       });
-    attempt(storageBytes / 2);
+    attempt(storageBytes * SHARE);
   }
 
   /** Answers with undefined if the stream does not exist. */
@@ -70,7 +72,9 @@ export class RunStore {
   }
 
   deleted({ name }: BrokerStream): void {
-    this.failed(new RunDeletedError(`the stream ${name} was deleted while its run was going on: start the run again`));
+    this.failed(
+      new RunDeletedError(`the stream ${name} was deleted or purged while its run was going on: start the run again`),
+    );
   }
 
   private orAgain<V>(stream: BrokerStream, done: (value: V | undefined) => void, again: () => void): Reply<V> {

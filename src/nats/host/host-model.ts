@@ -13,6 +13,8 @@ export interface Tenant {
   chargedMs: number;
   /** Throws, and sends nothing, if the message cannot travel. */
   send(message: UpMessage): void;
+  /** Says that a batch is about to have the host for itself. Its `notice` shows when the controller cannot miss that. */
+  giveNotice(batch: Batch): void;
   /** Returns a name for the child tasks of one answer. */
   newFamily(): string;
 }
@@ -37,6 +39,8 @@ export interface Batch {
   readonly arrivedAt: number;
   /** False until the mark of tasks that may be begun only once is stored. */
   mayStart: boolean;
+  /** See `Tenant.giveNotice`. */
+  notice?: 'sent' | 'confirmed';
   /** The lease of its first task in its worker. The lease of the controller is in the message. */
   first: LeaseId;
   startedAt: number;

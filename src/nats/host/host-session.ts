@@ -20,7 +20,16 @@ import { oneController, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
 import type { HostCrew } from './host-crew.js';
-import { batchesOf, newBatch, newSlot, openPositions, type Slot, stalledSince, type Tenant } from './host-model.js';
+import {
+  type Batch,
+  batchesOf,
+  newBatch,
+  newSlot,
+  openPositions,
+  type Slot,
+  stalledSince,
+  type Tenant,
+} from './host-model.js';
 
 /** Controllers that share a host learn of each other's load after this time. */
 const NEWS_MS = 10;
@@ -111,6 +120,16 @@ export class HostSession implements Tenant {
 
   send(message: UpMessage): void {
     this.channel.send(message);
+  }
+
+  giveNotice(batch: Batch): void {
+    if (batch.notice) return;
+    batch.notice = 'sent';
+    this.send({ type: 'begun', slot: batch.slot.id, about: undefined });
+    this.channel.whenConfirmed(() => {
+      batch.notice = 'confirmed';
+      this.host.crew.update();
+    });
   }
 
   newFamily(): string {

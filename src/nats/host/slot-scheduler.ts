@@ -64,9 +64,11 @@ export class SlotScheduler {
     while (this.isContended && !this.exclusive && this.bound < this.config.slots) {
       const tenant = this.nextTenant();
       const slot = tenant.waiting.values().next().value as Slot;
-      const { alone } = (slot.queued[0] as Batch).message;
+      const batch = slot.queued[0] as Batch;
+      const { alone } = batch.message;
       const worker = alone === 'host' && this.bound > 0 ? undefined : this.workerFor(slot, alone !== undefined);
       if (!worker) return;
+      if (alone === 'host' && batch.notice !== 'confirmed') return tenant.giveNotice(batch);
       if (alone === 'host') this.exclusive = slot;
       this.levelMs = Math.max(this.levelMs, tenant.chargedMs);
       this.bound++;

@@ -60,7 +60,7 @@ export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, Solv
   readonly replicas?: number | undefined;
   /** What happens to the run if it ends early. Default `cancel`. */
   readonly whenLeft?: WhenLeft | undefined;
-  /** Bytes that the run reserves on the server, from 131,072: half for results that were not taken, half for its checkpoints with the open child tasks. It takes less if the server has less. Default 1 GiB. */
+  /** Maximum number of bytes that the run reserves on the server, from 131,072: half for results that were not taken, half for its checkpoints with the open child tasks. It takes less if the server has less. Default 1 GiB. */
   readonly storageBytes?: number | undefined;
   /** Milliseconds in which the server may have no room, before the run ends with a `StorageFullError`. Default 30,000. */
   readonly storageTimeout?: number | undefined;

@@ -110,6 +110,7 @@ export const INHERITED: WorkerId = 0;
 export type Answer = { readonly slot: WorkerId; readonly about: About | undefined } & (
   | { readonly type: 'frame'; readonly frame: UpFrame }
   | { readonly type: 'timed-out'; readonly lease: LeaseId; readonly ranMs: number; readonly timeout: number }
+  /** Comes before tasks that may be begun only once, and before a task that has the host for itself. */
   | { readonly type: 'begun' }
   /** The host no longer has these inherited tasks. */
   | { readonly type: 'released' }

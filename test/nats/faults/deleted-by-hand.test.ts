@@ -11,7 +11,7 @@ expectNoChildLeft();
 
 async function running(options: object = { leaseTimeout: 3_000 }) {
   const run = distributed(server().url, { tasks: TASKS, ms: 20 });
-  const host = run.host({ size: 1 });
+  const host = run.host();
   const controller = run.controller({ ...options, staysOpen: true });
   const manager = await operator(server().url);
   await taken(controller, 20);
@@ -39,19 +39,20 @@ it('a consumer that was deleted is made again', async () => {
   expect(expectExact(run, TASKS)).toBe(0);
 });
 
-it('the run fails if results are purged that it has not read', async () => {
+it.each(['purged', 'deleted singly'])('the run fails if results that it has not read are %s', async (how) => {
   const run = distributed(server().url, { tasks: 100_000, ms: 100 });
-  run.host({ size: 1 });
+  run.host();
   const controller = run.controller({ leaseTimeout: 10_000, ackWait: 60_000 });
   const manager = await operator(server().url);
   const stream = `RG_${run.name}_main_RESULTS`;
   await taken(controller, 10);
   controller.freeze();
   for await (const { name } of manager.consumers.list(stream)) await manager.consumers.delete(stream, name);
-  // These two stand for answers: one that the controller never sees, and one that comes after the gap.
+  // These stand for answers before, in and after the gap.
   const answer = () => manager.jetstream().publish(`rg.${run.name}.results.main`, 'answer');
   await answer();
-  await manager.streams.purge(stream);
+  const { seq } = await answer();
+  await (how === 'purged' ? manager.streams.purge(stream) : manager.streams.deleteMessage(stream, seq));
   await answer();
   controller.thaw();
   expect(await failure(controller)).toMatch(/^RunDeletedError: .*RESULTS/);

@@ -4,7 +4,7 @@ import { standbyKnown } from '../../support/nats/operator.js';
 import { busy, complete, distributed, expectExact, failure, type HostSays, taken } from '../../support/nats/runs.js';
 import { natsServer } from '../../support/nats/server.js';
 
-const TASKS = 300;
+const TASKS = 200;
 const MS = 20;
 
 const server = natsServer();

@@ -33,7 +33,7 @@ it.each([64_000, 500_000])('tasks of %i bytes are pulled by bytes, not by count'
 
 it('a host that stands still is not sent more than the server holds for it', async () => {
   const run = distributed(server().url, { tasks: 0, ms: 0 });
-  const host = run.host({ size: 1, concurrency: 64 });
+  const host = run.host({ concurrency: 64 });
   let thawed: Promise<void> | undefined;
   const pool$ = natsPool({
     connection: server().url,
@@ -55,7 +55,7 @@ it('a host that stands still is not sent more than the server holds for it', asy
 
 it('large results wait for a slow consumer by bytes, not by count', async () => {
   const run = distributed(server().url, { tasks: 0, ms: 0 });
-  run.host({ size: 1 });
+  run.host({ concurrency: 4 });
   let [taken, mostAhead] = [0, 0];
   const pool$ = natsPool({
     connection: server().url,

@@ -20,7 +20,7 @@ it.each([
   let deaths = 0;
   let over = false;
   const respawn = (): NatsChild => {
-    const host = run.host();
+    const host = run.host({ size: 2, concurrency: 4 });
     host.exited.then(({ signal }) => {
       if (signal === 'SIGKILL' && !over) {
         deaths++;

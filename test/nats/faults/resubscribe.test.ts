@@ -33,7 +33,7 @@ it('so does who subscribes right after terminate', async () => {
   const pool$ = natsPool({ ...hosted(server().url).pool, ...run });
   const first = endOf(pool$);
   await firstValueFrom(pool$);
-  void pool$.terminate();
+  await pool$.terminate();
   expect(await resultsOf(pool$)).toEqual(ALL);
   await first;
 });

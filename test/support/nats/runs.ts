@@ -44,7 +44,7 @@ export function distributed(connection: string, { tasks, ms }: { readonly tasks:
   return {
     name,
     host(options = {}) {
-      const given = { connection, name, size: 2, concurrency: 4, log, worker: fileURLToPath(natsWorker), ...options };
+      const given = { connection, name, size: 1, concurrency: 8, log, worker: fileURLToPath(natsWorker), ...options };
       return natsChild(fixture('nats-host.mjs'), { args: [JSON.stringify(given)] });
     },
     controller(options = {}) {
