@@ -38,6 +38,10 @@ export const GROUPS = {
     'how-to/*.md',
     'how-to/test.md',
     'how-to/kubernetes.md',
+    'how-to/hosts-from-a-shell.md',
+    'how-to/watch-hosts.md',
+    'how-to/systemd.md',
+    'how-to/keda.md',
   ],
   'Moving over': ['comparison.md', 'moving-over/*.md'],
   /** The modules of the package. */
