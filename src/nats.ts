@@ -1,6 +1,6 @@
 /**
- * The worker pool for many machines, over NATS JetStream. Node only. Install its packages first:
- * `npm install @nats-io/transport-node @nats-io/jetstream @nats-io/kv @nats-io/obj`.
+ * The worker pool for many machines, over NATS JetStream. Node only. Install its client first:
+ * `npm install @nats-io/transport-node`.
  *
  * @module rearguard/nats
  * @group Reference
@@ -26,4 +26,5 @@ export type {
   ServeWorkersOptions,
   WhenLeft,
 } from './nats/options/nats-options.js';
+export type { SharedLimits } from './nats/options/shared-limits.js';
 export { serveWorkers } from './nats/serve-workers.js';
