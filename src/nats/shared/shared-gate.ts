@@ -44,7 +44,7 @@ export class SharedGate implements Gate {
   private readonly held = new Map<number, { readonly lease: LeaseId; readonly permits: readonly Permit[] }>();
   private spareRounds = 0;
   private lacksTicket = false;
-  private isPreemptionDue = false;
+  private mayPreempt = false;
 
   constructor({ options, shared, engine, ...rest }: SharedGateConfig) {
     const { dispatcher } = engine.stages;
@@ -66,8 +66,8 @@ export class SharedGate implements Gate {
       },
       ticked: () => {
         this.tasks.sweep(this.lacksTicket);
-        this.isPreemptionDue = this.state.emittingOrderedFeeds.size > 0;
-        if (this.isPreemptionDue) this.wake();
+        this.mayPreempt = this.state.emittingOrderedFeeds.size > 0;
+        if (this.mayPreempt) this.wake();
       },
     });
     this.tasks = new TaskPermits(this.permits, dispatcher, shared.perKey !== undefined, shared.ids);
@@ -136,8 +136,8 @@ export class SharedGate implements Gate {
       this.held.delete(id);
       for (const permit of held.permits) this.permits.release(permit);
     }
-    const victims = this.isPreemptionDue ? this.deadlocked() : [];
-    this.isPreemptionDue = this.lacksTicket = false;
+    const victims = this.mayPreempt ? this.deadlocked() : [];
+    this.mayPreempt = this.lacksTicket = false;
     return victims;
   }
 

@@ -83,13 +83,13 @@ export class TaskPermits {
     if (permit.state !== 'granted') return;
     const task = this.parked.get(permit);
     this.fresh.add(permit);
-    if (task) this.unpark(task);
+    if (task) this.putBack(task);
     else this.ids?.release(permit.claim.resource);
   }
 
   /** Stops waiting for a task that will not be executed here. */
   cancel(task: Task): void {
-    this.unpark(task);
+    this.putBack(task);
     this.releaseKey(task);
   }
 
@@ -121,7 +121,7 @@ export class TaskPermits {
     if (permit) this.permits.release(permit);
   }
 
-  private unpark(task: Task): void {
+  private putBack(task: Task): void {
     const permit = this.awaited.get(task);
     if (!permit) return;
     this.awaited.delete(task);
