@@ -57,7 +57,8 @@ describe('controllers that share hosts', () => {
       expectAll(await resultsOf(stream), tasks);
       expectOnceInOrder(stream.results, tasks, scenario);
       expectKeysKept(
-        fleet.executions.filter(({ chore, host }) => chore.name.startsWith('own') && !unfenced.includes(host)),
+        fleet.executions.filter(({ chore }) => chore.name.startsWith('own')),
+        unfenced,
         scenario,
       );
       await settle('the pool has closed', [pool.close()]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Controller, type Fleet, pass, passUntil, type RunOptions } from '../support/fleet/fleet.js';
+import { type Controller, type Fleet, pass, passUntil, type RunOptions, sleep } from '../support/fleet/fleet.js';
 import { expectAll, expectKeysKept, expectOnceInOrder, holds, withChildren } from '../support/fleet/promises.js';
 import {
   ATTEMPTS,
@@ -15,16 +15,28 @@ import {
 } from '../support/fleet/scenario.js';
 import { expectConservation, latest } from '../support/mission.js';
 
-const TAKEOVERS = ['kill controller', 'kill controller', 'stop controller', 'add standby'] as const;
+const TAKEOVERS = [
+  'kill controller',
+  'kill controller',
+  'stop controller',
+  'add standby',
+  'await last result',
+] as const;
 const EVERYTHING = [...TAKEOVERS, ...HOST_CHANGES, ...HOST_FAULTS, 'restart server', 'cut controller off'] as const;
 
 /** Plays a scenario until a controller has completed the run. */
 async function play(fleet: Fleet, scenario: Scenario, more: RunOptions = {}) {
   const tasks = choresOf(scenario);
+  const { scheduler, silenceMs, storageBytes } = scenario.features;
+  async function* slowly(from: number) {
+    for (const chore of tasks.slice(from)) yield sleep(30).then(() => chore);
+  }
   const options = {
     ...poolOptionsOf(scenario),
     ...streamOptionsOf(scenario),
-    ...(scenario.features.isArray && { scheduler: tasks }),
+    ...(scheduler && { scheduler: scheduler === 'array' ? tasks : slowly }),
+    leaseTimeout: silenceMs,
+    storageBytes,
     ...more,
   };
   const controllers: Controller[] = [];
@@ -37,6 +49,9 @@ async function play(fleet: Fleet, scenario: Scenario, more: RunOptions = {}) {
   for (const incident of scenario.incidents) {
     const { after, kind, ms } = incident;
     await pass(after);
+    const last = `${tasks.length - 1}`;
+    for (let ms = 0; kind === 'await last result' && ms < 5_000; ms += 10)
+      if (!controllers.some(({ results }) => results.includes(last))) await pass(10);
     if (isComplete()) break;
     const [oldest] = living();
     if (kind === 'kill controller') oldest?.kill();
@@ -66,8 +81,8 @@ async function play(fleet: Fleet, scenario: Scenario, more: RunOptions = {}) {
   const fenced = executions.filter(({ host }) => !unfenced.includes(host));
   const results = [...new Set(deliveries.map(({ result }) => result))];
   expectOnceInOrder(results, tasks, scenario);
-  expectKeysKept(fenced, scenario);
-  return { tasks, results, deliveries, executions, fenced };
+  expectKeysKept(executions, unfenced, scenario);
+  return { controllers, tasks, results, deliveries, executions, fenced };
 }
 
 describe('a stored run, with any features', () => {
@@ -89,7 +104,10 @@ describe('a stored run, with any features', () => {
   it(
     'makes each attempt once, and keeps the waits between them, if only controllers die',
     holds(scenarios([...TAKEOVERS, ...HOST_CHANGES], { isLossy: false }), async (fleet, scenario) => {
-      const { tasks, results, executions } = await play(fleet, scenario);
+      const { controllers, tasks, results, executions } = await play(fleet, scenario);
+      expect(fleet.nats.storedBytes, 'bytes left').toBe(0);
+      const settled = controllers.map(({ pool$ }) => latest(pool$.status$)).map(({ done, failed }) => done + failed);
+      expect(Math.max(...settled), 'tasks counted').toBe(withChildren(tasks).length);
       const { grouping, order, retryMs = 0 } = scenario.features;
       expectAll(results, tasks);
       // A bad task fails its whole window at first, and a generator may make others give way.

@@ -13,9 +13,9 @@ export interface Chore {
   readonly name: string;
   /** Time for each result. */
   readonly ms?: number;
-  /** So many attempts throw, or with `hangs` wait until they are aborted. A generator gives one value before. */
+  /** So many attempts throw, or hang. A generator gives one value before. */
   readonly fails?: number;
-  readonly hangs?: boolean;
+  readonly hangs?: 'until aborted' | 'for ever' | undefined;
   readonly values?: number;
   readonly children?: readonly Chore[];
   readonly key?: number;
@@ -142,6 +142,8 @@ export class Fleet {
       }
       if (attempt > fails) return;
       if (hangs) await sleep(undefined, signal);
+      execution.to = Math.min(execution.to, Date.now());
+      if (hangs === 'for ever') await sleep(undefined);
       throw new Error(`${name} fails`);
     } finally {
       Object.assign(execution, { to: Math.min(execution.to, Date.now()), isAborted: signal.aborted });
@@ -210,10 +212,9 @@ export async function withFleet(test: (fleet: Fleet) => Promise<void>, network: 
       fleet.pools.map((pool) => pool.terminate()),
     );
     await passUntil('the hosts are free', () => fleet.hosts.every(({ status$ }) => latest(status$).controllers === 0));
-    const living = fleet.hosts.filter(({ host }) => !fleet.killed.has(host));
     await settle(
       'the hosts have left',
-      fleet.hosts.map((host) => (living.includes(host) ? host.close() : host.closed)),
+      fleet.hosts.map((host) => host.close()),
     );
     // The solver of a lost worker may still sleep.
     if (fleet.executions.some(({ to }) => to > Date.now())) await pass(60_000);

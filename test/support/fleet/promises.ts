@@ -41,8 +41,18 @@ export function expectAll(results: readonly string[], tasks: readonly Chore[]): 
   ).toEqual([]);
 }
 
-export function expectKeysKept(executions: readonly Execution[], { features: { perKey } }: Scenario): void {
+export function expectKeysKept(
+  all: readonly Execution[],
+  unfenced: readonly string[],
+  { features: { perKey } }: Scenario,
+): void {
   if (!perKey) return;
+  const roots = all.map(({ chore }) => chore).filter(({ name }) => !name.includes('/'));
+  for (const key of perKey === 1 ? [0, 1, 2] : []) {
+    const begun = [...new Set(roots.filter((chore) => chore.key === key).map(({ name }) => name))];
+    expect(begun, 'order of a key').toEqual(begun.toSorted((a, b) => a.length - b.length || a.localeCompare(b)));
+  }
+  const executions = all.filter(({ host }) => !unfenced.includes(host));
   for (const [at, { chore, from }] of executions.entries()) {
     const beside = executions.slice(0, at).filter((other) => other.chore.key === chore.key && other.to > from);
     expect(beside.length, `tasks of its key beside ${chore.name} at ${from}`).toBeLessThan(perKey);

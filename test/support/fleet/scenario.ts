@@ -6,7 +6,7 @@ import { type Chore, type Fleet, type HostOptions, sleep } from './fleet.js';
 export const ATTEMPTS = 3;
 export const ALWAYS = 999;
 export const ACK_WAIT = 10_000;
-const TIMEOUT = 20_000;
+const TIMEOUT = 4_000;
 
 const oneOf = fc.constantFrom;
 
@@ -24,9 +24,9 @@ function someOf<R extends object>(fields: { [K in keyof R]: fc.Arbitrary<R[K]> }
 }
 
 const task = someOf({
-  ms: oneOf(1, 30, 400, 2_500),
+  ms: oneOf(1, 30, 400, 3_500),
   fails: oneOf(1, 2, ALWAYS),
-  hangs: oneOf(true),
+  hangs: oneOf<('until aborted' | 'for ever')[]>('until aborted', 'for ever'),
   values: oneOf(2, 0, 6),
   children: oneOf(1, 2),
   key: oneOf(1, 2),
@@ -45,7 +45,11 @@ const features = someOf({
   consumerMs: oneOf(1, 200),
   grouping: oneOf<(number | 'window')[]>(1, 5, 'window'),
   perSecond: oneOf(20, 3),
-  isArray: oneOf(true),
+  scheduler: oneOf('array', 'slow'),
+  silenceMs: oneOf(600),
+  storageBytes: oneOf(2 ** 18),
+  hasIds: oneOf(true),
+  on: oneOf('gpu'),
 });
 
 const host = someOf({ size: oneOf(2, { min: 0, max: 2 }), concurrency: oneOf(3), afterTasks: oneOf(4, 7) });
@@ -58,7 +62,12 @@ export const scenarios = <const K extends string>(kinds: readonly K[], { isLossy
   fc.record({
     incidents: fc.array(
       fc.record({
-        after: fc.oneof(fc.nat(60), fc.nat(600), fc.nat(6_000)),
+        after: fc.oneof(
+          fc.nat(60),
+          fc.nat(600),
+          fc.nat(6_000),
+          fc.nat(300).map((ms) => 3_000 + ms),
+        ),
         kind: oneOf(...kinds),
         pick: fc.nat(3),
         ms: oneOf(0, 300, 4_000, 15_000),
@@ -79,38 +88,44 @@ export type Scenario = ReturnType<typeof scenarios<string>> extends fc.Arbitrary
 
 export function choresOf({ tasks, features }: Scenario, prefix = ''): Chore[] {
   const copied = tasks.flatMap(({ copies = 1, ...rest }) => Array.from({ length: copies }, () => rest));
-  return copied.map(({ bytes = 0, children = 0, hangs = false, values, fails = 0, key = 0, ms = 0 }, n) => {
+  return copied.map(({ bytes = 0, children = 0, hangs, values, fails = 0, key = 0, ms: total = 0 }, n) => {
+    const ms = Math.ceil(total / (values || 1));
     const plain = { name: `${prefix}${n}`, ms, key, padding: ' '.repeat(bytes) };
     if (features.grouping === 'window') return { ...plain, fails: fails === ALWAYS ? ALWAYS : 0 };
     const offspring = (parent: string, count: number): Chore[] =>
       Array.from({ length: count }, (_, at) => ({
         ...plain,
         name: `${parent}/${at}`,
+        padding: '',
         fails: at,
         children: offspring(`${parent}/${at}`, at),
       }));
     return {
       ...plain,
       fails,
-      hangs: hangs && 'timeout' in features,
+      hangs: features.timeout && hangs,
       children: offspring(plain.name, children),
       ...(values !== undefined && { values }),
     };
   });
 }
 
-export const poolOptionsOf = ({ features: { queueCapacity, grouping, perSecond } }: Scenario) => ({
+export const poolOptionsOf = ({ features: { queueCapacity, grouping, perSecond, silenceMs } }: Scenario) => ({
+  ackWait: silenceMs,
+  hostTimeout: silenceMs,
   queueCapacity,
   rate: perSecond ? { limit: perSecond, perMs: 1_000 } : undefined,
   ...(grouping === 'window' ? { window: { size: 3, withinMs: 20 } } : { batch: grouping }),
 });
 
-export function streamOptionsOf({ features }: Scenario) {
-  const { order, perKey, affinity, retryMs, timeout, resultCapacity, consumerMs, grouping } = features;
+export function streamOptionsOf({ features, tasks }: Scenario) {
+  const { order, perKey, affinity, retryMs, timeout, resultCapacity, consumerMs, grouping, hasIds, on } = features;
   const keyOf = ({ key = 0 }: Chore): number => key;
   return {
     timeout,
+    on,
     maxAttempts: 100,
+    ...(hasIds && tasks.every(({ values }) => values === undefined) && { id: ({ name }: Chore) => name }),
     retry: { attempts: ATTEMPTS, delay: retryMs },
     ordered: order === 'ordered',
     ...(order === 'priority' && { priority: keyOf }),
@@ -138,6 +153,7 @@ export function addHost(fleet: Fleet, { hosts, features }: Scenario, more: HostO
   const { afterTasks, ...options } = hosts[fleet.hosts.length % hosts.length] ?? {};
   fleet.host({
     ...options,
+    labels: fleet.hosts.length === 1 ? [] : ['gpu'],
     recycle: afterTasks ? { afterTasks } : undefined,
     isBatch: features.grouping === 'window',
     ...more,
@@ -155,7 +171,8 @@ export function disturb(fleet: Fleet, scenario: Scenario, { kind, pick, ms }: Sc
   if (kind === 'kill host') fleet.killHost(victim.host);
   if (kind === 'close host') void victim.close();
   if (kind === 'terminate host') void victim.terminate();
-  if (kind === 'add host' || serving().length === 0) addHost(fleet, scenario);
+  if (kind === 'add host') addHost(fleet, scenario);
+  while (serving().every(({ host }) => host === 'h1')) addHost(fleet, scenario);
   if (kind === 'cut host off') {
     fleet.nats.host(victim.host).cutOff(ms);
     return [victim.host];
