@@ -12,6 +12,7 @@ import {
   poolOptionsOf,
   scenarios,
   streamOptionsOf,
+  unfencedOf,
 } from '../support/fleet/scenario.js';
 import { runs } from '../support/property-runs.js';
 
@@ -46,7 +47,7 @@ describe('controllers that share hosts', () => {
       const calls = aborts.map(({ signal }, n) =>
         pool.run({ name: `call${n}`, ms: n * 900 }, { signal }).catch(({ name }) => name),
       );
-      const unfenced: string[] = [];
+      const unfenced = unfencedOf(scenario);
       for (const incident of scenario.incidents) {
         await pass(incident.after);
         if (incident.kind === 'kill rival') rival.kill();

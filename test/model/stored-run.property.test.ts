@@ -1,6 +1,22 @@
 import { describe, expect, it } from 'vitest';
-import { type Controller, type Fleet, pass, passUntil, type RunOptions, sleep } from '../support/fleet/fleet.js';
-import { expectAll, expectKeysKept, expectOnceInOrder, holds, withChildren } from '../support/fleet/promises.js';
+import {
+  type Controller,
+  type Fleet,
+  pass,
+  passUntil,
+  type RunOptions,
+  resultsOf,
+  settle,
+  sleep,
+} from '../support/fleet/fleet.js';
+import {
+  dueFor,
+  expectAll,
+  expectKeysKept,
+  expectOnceInOrder,
+  holds,
+  withChildren,
+} from '../support/fleet/promises.js';
 import {
   ATTEMPTS,
   addHost,
@@ -12,6 +28,7 @@ import {
   type Scenario,
   scenarios,
   streamOptionsOf,
+  unfencedOf,
 } from '../support/fleet/scenario.js';
 import { expectConservation, latest } from '../support/mission.js';
 
@@ -43,7 +60,7 @@ async function play(fleet: Fleet, scenario: Scenario, more: RunOptions = {}) {
   const start = () => controllers.push(fleet.run(tasks, { ...options, whenLeft: 'keep' }));
   const living = () => controllers.filter(({ ending }) => !ending);
   const isComplete = () => controllers.some(({ ending }) => ending === 'completed');
-  const unfenced: string[] = [];
+  const unfenced = unfencedOf(scenario);
   for (const _ of scenario.hosts) addHost(fleet, scenario);
   start();
   for (const incident of scenario.incidents) {
@@ -56,6 +73,7 @@ async function play(fleet: Fleet, scenario: Scenario, more: RunOptions = {}) {
     const [oldest] = living();
     if (kind === 'kill controller') oldest?.kill();
     if (kind === 'stop controller') void oldest?.pool$.terminate();
+    if (kind === 'drain') oldest?.pool$.drain();
     if (kind === 'cut controller off') oldest?.cutOff(ms);
     unfenced.push(...disturb(fleet, scenario, incident));
     if (living().length === 0) await pass(ms);
@@ -68,7 +86,7 @@ async function play(fleet: Fleet, scenario: Scenario, more: RunOptions = {}) {
     return isComplete() || !start();
   });
   for (const { results, pool$ } of controllers) {
-    expectOnceInOrder(results, tasks, scenario);
+    if (more.rerun !== 'repeat') expectOnceInOrder(results, tasks, scenario);
     expectConservation(latest(pool$.status$));
   }
   // A controller that comes after the end begins a new run.
@@ -104,12 +122,19 @@ describe('a stored run, with any features', () => {
   it(
     'makes each attempt once, and keeps the waits between them, if only controllers die',
     holds(scenarios([...TAKEOVERS, ...HOST_CHANGES], { isLossy: false }), async (fleet, scenario) => {
-      const { controllers, tasks, results, executions } = await play(fleet, scenario);
+      const { controllers, tasks, results, deliveries, executions } = await play(fleet, scenario);
       expect(fleet.nats.storedBytes, 'bytes left').toBe(0);
       const settled = controllers.map(({ pool$ }) => latest(pool$.status$)).map(({ done, failed }) => done + failed);
       expect(Math.max(...settled), 'tasks counted').toBe(withChildren(tasks).length);
       const { grouping, order, retryMs = 0 } = scenario.features;
       expectAll(results, tasks);
+      for (const { results: own, times } of controllers) {
+        const early = own.filter((_, i) => (times[i] as number) < (times.at(-1) as number) - 500);
+        const again = deliveries.filter(({ result, time }) => early.includes(result) && time > Math.max(...times));
+        expect(again, 'delivered again').toEqual([]);
+      }
+      // A terminated worker takes other tasks with it.
+      if (tasks.some(({ hangs }) => hangs === 'for ever')) return;
       // A bad task fails its whole window at first, and a generator may make others give way.
       if (tasks.some(({ fails, values }) => (grouping === 'window' && fails) || (order === 'ordered' && values)))
         return;
@@ -144,6 +169,53 @@ describe('a stored run, with any features', () => {
         tasks.map(({ name }) => name).filter((name) => !results.includes(name) && !results.includes(`${name}!`)),
         'lost',
       ).toEqual([]);
+    }),
+  );
+
+  it(
+    'gives each task an outcome with any rule for reruns and few attempts',
+    holds(scenarios(EVERYTHING), async (fleet, scenario) => {
+      const rerun = (['skip', 'repeat', 'fail'] as const)[scenario.tasks.length % 3];
+      const { tasks, results } = await play(fleet, scenario, { rerun, maxAttempts: 2 });
+      const due = tasks.filter(({ name }) => !results.includes(`${name}!`)).flatMap(dueFor);
+      expect(
+        due.filter((result) => !results.includes(result)),
+        'lost',
+      ).toEqual([]);
+    }),
+  );
+
+  it(
+    'finishes every task that any controller has begun before it is drained',
+    holds(
+      scenarios(['kill controller', 'drain', 'drain', ...HOST_CHANGES], { isLossy: false }),
+      async (fleet, scenario) => {
+        const { tasks, results, executions } = await play(fleet, scenario);
+        // A controller that is drained while it waits leaves the run to the next one.
+        if (fleet.nats.storedBytes > 0) return;
+        const begun = tasks.findLastIndex(({ name }) => executions.some(({ chore }) => chore.name === name));
+        expectAll(results, tasks.slice(0, begun + 1));
+      },
+    ),
+  );
+
+  it(
+    'leaves nothing behind whenever it is cancelled, so the next run is whole',
+    holds(scenarios(['cancel'], { isLossy: false }), async (fleet, scenario) => {
+      const tasks = choresOf(scenario);
+      const start = () => fleet.run(tasks, { ...poolOptionsOf(scenario), ...streamOptionsOf(scenario) });
+      for (const _ of scenario.hosts) addHost(fleet, scenario);
+      for (const { after } of scenario.incidents) {
+        const { pool$ } = start();
+        await pass(after);
+        await settle('the run has ended', [pool$.terminate()]);
+        expect(fleet.nats.storedBytes, 'bytes left').toBe(0);
+        expect(
+          fleet.executions.filter(({ to }) => to > Date.now()),
+          'running',
+        ).toEqual([]);
+      }
+      expectAll(await resultsOf(start()), tasks);
     }),
   );
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { chores, pass, resultsOf, withFleet } from '../support/fleet/fleet.js';
+import { blackout, chores, pass, resultsOf, withFleet } from '../support/fleet/fleet.js';
 
 describe('the next controller of a run', () => {
   it('finds the result of a child that was handed out at its birth', () =>
@@ -25,6 +25,20 @@ describe('the next controller of a run', () => {
       await resultsOf(fleet.run(tasks));
       expect(fleet.executionsOf('moved')).toMatchObject([{ host: 'h1' }]);
     }));
+
+  it('is not taken for a deletion by one whose messages were lost in silence', () =>
+    withFleet(
+      async (fleet) => {
+        const tasks = chores(3, { ms: 100 });
+        fleet.host();
+        const first = fleet.run(tasks);
+        await pass(200);
+        await resultsOf(fleet.run(tasks));
+        await pass(12_000);
+        expect(first.ending).toMatchObject({ name: 'ReplacedError' });
+      },
+      { lose: blackout({ role: 'controller', from: 150, ms: 10_000 }) },
+    ));
 
   it('gets the results that an ordered run held back when it was stopped', () =>
     withFleet(async (fleet) => {

@@ -19,7 +19,7 @@ export class LeaderLease {
   private readonly lead: Lead;
   private last: number;
   private renewedAt: number;
-  /** Until when this controller has been awake and connected without a break since then. */
+  /** Until when this controller has heard from the server without a break since then. */
   private awakeUntil: number;
   private purgedBefore = 0;
   private bytesSincePurge = Number.POSITIVE_INFINITY;
@@ -40,9 +40,9 @@ export class LeaderLease {
     return this.now - this.renewedAt < this.store.options.leaseTimeout;
   }
 
-  /** Call this several times within a lease. */
-  ticked(): void {
-    if (this.wasAwake && this.store.broker.isConnected) this.awakeUntil = this.now;
+  /** Call this when the server has answered. A connection that looks open proves nothing. */
+  heard(): void {
+    if (this.wasAwake) this.awakeUntil = this.now;
   }
 
   private get wasAwake(): boolean {
@@ -95,7 +95,7 @@ export class LeaderLease {
     store.info(store.state, (info) => {
       if (info?.created !== this.lead.info.created) {
         // While this controller was away, another one may have finished the run.
-        this.isDeleted = this.wasAwake;
+        this.isDeleted = this.standbys.size > 0 ? this.isCertain : this.wasAwake;
         return this.isDeleted ? store.deleted(store.state) : replaced();
       }
       if (info.last > this.last + 1) return replaced();

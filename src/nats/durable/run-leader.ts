@@ -163,7 +163,6 @@ export class RunLeader {
   private tick(ms: number): void {
     const { store, crew } = this.config;
     if (this.lastNews) return;
-    this.lease.ticked();
     this.isPurgeDue = true;
     this.checkpoint();
     if (!this.found || !store.broker.isConnected) return;
@@ -182,6 +181,7 @@ export class RunLeader {
     this.isInspecting = true;
     store.info(store.results, (info) => {
       this.isInspecting = false;
+      this.lease.heard();
       const isIntact = info?.created === created && info.first <= this.read + 1 + this.unread.length;
       // A controller that has taken over deletes things, too.
       if (!isIntact) this.checkpoint(() => store.deleted(store.results));

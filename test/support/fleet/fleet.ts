@@ -1,12 +1,12 @@
 import type { Pool, TaskContext, WorkerPool } from 'rearguard';
 import type { NatsPoolOptions, OpenNatsPoolOptions, ServeWorkersOptions, WorkerHost } from 'rearguard/nats';
 import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
-import type { InlineClient, InlineNats, InlineNatsOptions, LinkFault } from 'rearguard/testing';
+import type { InlineClient, InlineMessage, InlineNats, InlineNatsOptions, LinkFault } from 'rearguard/testing';
 import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { expect, vi } from 'vitest';
 import { StreamStore } from '../../../src/testing/nats/stream-store.js';
-import { latest } from '../mission.js';
+import { latest, workersIn } from '../mission.js';
 
 /** A task that says what its solver does. Its result is its name; several are `name#0`, `name#1` and so on. */
 export interface Chore {
@@ -26,10 +26,10 @@ export interface Chore {
 export interface Execution {
   readonly chore: Chore;
   readonly host: string;
+  readonly workerId: number;
   readonly attempt: number;
   readonly from: number;
   to: number;
-  isAborted: boolean;
 }
 
 /** What a consumer has got. A dead letter is `name!`. */
@@ -64,6 +64,7 @@ export class Fleet {
   readonly executions: Execution[] = [];
   readonly hosts: WorkerHost[] = [];
   readonly runsBegunAt: number[] = [];
+  private readonly running = new Map<Execution, AbortController>();
   readonly killed = new Set<string>();
   readonly pools: (WorkerPool<string> | Pool<Chore, string>)[] = [];
 
@@ -76,8 +77,13 @@ export class Fleet {
     const name = `h${this.hosts.length}`;
     const solve = (chore: Chore, context: Context) =>
       chore.values === undefined ? this.solveOne(chore, context, name) : this.solve(chore, context, name);
-    const solveWindow = async (window: readonly Chore[], { signal }: Pick<Context, 'signal'>) => {
-      const each = window.map((chore) => this.solveOne(chore, { signal, attempt: 1, enqueue: () => undefined }, name));
+    const solveWindow = async (
+      window: readonly Chore[],
+      { signal, workerId }: Pick<Context, 'signal' | 'workerId'>,
+    ) => {
+      const each = window.map((chore) =>
+        this.solveOne(chore, { signal, workerId, attempt: 1, enqueue: () => undefined }, name),
+      );
       await Promise.allSettled(each);
       return Promise.all(each);
     };
@@ -85,6 +91,9 @@ export class Fleet {
       ? inlineBatchWorker(solveWindow, {}, { faults })
       : inlineWorker<Chore, string>(solve, {}, { faults });
     const host = serveWorkers({ connection: this.nats, name: 'pool', host: name, size: 1, worker, ...options });
+    host.quorum$.subscribe((quorum) => {
+      for (const id of workersIn(quorum, 'lost')) this.end(name, id);
+    });
     this.hosts.push(host);
     return host;
   }
@@ -92,7 +101,7 @@ export class Fleet {
   killHost(name: string): void {
     this.nats.host(name).kill();
     this.killed.add(name);
-    for (const each of this.executions) if (each.host === name) each.to = Math.min(each.to, Date.now());
+    this.end(name);
   }
 
   /** Starts a controller of the stored run. */
@@ -122,6 +131,15 @@ export class Fleet {
     return this.executions.filter(({ chore }) => chore.name === name);
   }
 
+  /** Ends what a dead host or worker runs. Without a thread, its solvers would go on. */
+  private end(host: string, workerId?: number): void {
+    for (const [each, death] of this.running) {
+      if (each.host !== host || each.workerId !== (workerId ?? each.workerId)) continue;
+      each.to = Math.min(each.to, Date.now());
+      death.abort();
+    }
+  }
+
   private async solveOne(chore: Chore, context: Context, host: string): Promise<string> {
     let result = '';
     for await (result of this.solve(chore, context, host));
@@ -130,28 +148,31 @@ export class Fleet {
 
   private async *solve(chore: Chore, context: Context, host: string): AsyncGenerator<string> {
     const { name, ms = 0, fails = 0, hangs, values, children = [], padding = '' } = chore;
-    const { attempt, signal } = context;
-    const execution = { chore, host, attempt, from: Date.now(), to: Number.POSITIVE_INFINITY, isAborted: false };
+    const { attempt, signal, workerId } = context;
+    const execution = { chore, host, workerId, attempt, from: Date.now(), to: Number.POSITIVE_INFINITY };
     if (!this.killed.has(host)) this.executions.push(execution);
+    const stop = new AbortController();
+    signal.addEventListener('abort', () => stop.abort());
+    this.running.set(execution, stop);
     try {
       for (const child of children) context.enqueue(child);
       for (let at = 0; at < (values ?? 1) && !(attempt <= fails && at > 0); at++) {
-        if (ms > 0) await sleep(ms, signal);
-        signal.throwIfAborted();
+        if (ms > 0) await sleep(ms, stop.signal);
+        stop.signal.throwIfAborted();
         yield `${name}${values === undefined ? '' : `#${at}`}${padding}`;
       }
       if (attempt > fails) return;
       if (hangs) await sleep(undefined, signal);
-      execution.to = Math.min(execution.to, Date.now());
       if (hangs === 'for ever') await sleep(undefined);
       throw new Error(`${name} fails`);
     } finally {
-      Object.assign(execution, { to: Math.min(execution.to, Date.now()), isAborted: signal.aborted });
+      this.running.delete(execution);
+      execution.to = Math.min(execution.to, Date.now());
     }
   }
 }
 
-type Context = Pick<TaskContext<Chore>, 'attempt' | 'signal' | 'enqueue'>;
+type Context = Pick<TaskContext<Chore>, 'attempt' | 'workerId' | 'signal' | 'enqueue'>;
 
 /** Ends early if it is aborted. */
 export const sleep = (ms: number | undefined, signal?: AbortSignal): Promise<void> =>
@@ -216,8 +237,6 @@ export async function withFleet(test: (fleet: Fleet) => Promise<void>, network: 
       'the hosts have left',
       fleet.hosts.map((host) => host.close()),
     );
-    // The solver of a lost worker may still sleep.
-    if (fleet.executions.some(({ to }) => to > Date.now())) await pass(60_000);
     await pass(STEP_MS);
     expect(vi.getTimerCount(), 'timers left').toBe(0);
   } finally {
@@ -232,4 +251,13 @@ export async function settle<V>(what: string, promises: Promise<V>[]): Promise<P
   });
   await passUntil(what, () => isSettled);
   return outcomes;
+}
+
+/** A rule that loses all messages of the first host or controller for a while. Its connection looks open meanwhile. */
+export function blackout({ role, from, ms }: { role: string; from: number; ms: number }) {
+  let victim: string | undefined;
+  return (message: InlineMessage): boolean => {
+    if (message.role === role) victim ??= message.name;
+    return message.name === victim && Date.now() >= from && Date.now() < from + ms;
+  };
 }

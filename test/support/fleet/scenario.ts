@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import type { InlineNatsOptions } from 'rearguard/testing';
 import { latest } from '../mission.js';
-import { type Chore, type Fleet, type HostOptions, sleep } from './fleet.js';
+import { blackout, type Chore, type Fleet, type HostOptions, sleep } from './fleet.js';
 
 export const ATTEMPTS = 3;
 export const ALWAYS = 999;
@@ -54,6 +54,8 @@ const features = someOf({
 
 const host = someOf({ size: oneOf(2, { min: 0, max: 2 }), concurrency: oneOf(3), afterTasks: oneOf(4, 7) });
 
+const silences = fc.record({ role: oneOf('host', 'controller'), from: fc.nat(1_000), ms: oneOf(500, 4_000, 15_000) });
+
 export const HOST_FAULTS = ['kill host', 'terminate host', 'cut host off', 'add fragile host'] as const;
 export const HOST_CHANGES = ['add host', 'close host'] as const;
 
@@ -79,6 +81,7 @@ export const scenarios = <const K extends string>(kinds: readonly K[], { isLossy
     hosts: fc.array(host, { minLength: 1, maxLength: 3 }),
     network: someOf({
       lose: isLossy ? oneOf(0.01, 0.05) : oneOf(0),
+      silence: isLossy ? silences : oneOf(undefined),
       seed: fc.nat(999),
       delay: oneOf<(number | 'uneven')[]>(1, 20, 'uneven'),
     }),
@@ -135,10 +138,10 @@ export function streamOptionsOf({ features, tasks }: Scenario) {
   };
 }
 
-export function networkOf({ network: { lose, seed = 0, delay = 0 } }: Scenario): InlineNatsOptions {
+export function networkOf({ network: { lose, silence, seed = 0, delay = 0 } }: Scenario): InlineNatsOptions {
   let messages = 0;
   return {
-    lose,
+    lose: silence ? blackout(silence) : lose,
     seed,
     maxMessageBytes: 4_096,
     delay() {
@@ -148,6 +151,9 @@ export function networkOf({ network: { lose, seed = 0, delay = 0 } }: Scenario):
     },
   };
 }
+
+/** Hosts that may be taken for dead while they work, because of the network alone. */
+export const unfencedOf = ({ network }: Scenario): string[] => (network.silence?.role === 'host' ? ['h0'] : []);
 
 export function addHost(fleet: Fleet, { hosts, features }: Scenario, more: HostOptions = {}): void {
   const { afterTasks, ...options } = hosts[fleet.hosts.length % hosts.length] ?? {};
@@ -177,7 +183,7 @@ export function disturb(fleet: Fleet, scenario: Scenario, { kind, pick, ms }: Sc
     fleet.nats.host(victim.host).cutOff(ms);
     return [victim.host];
   }
-  if (kind !== 'add fragile host') return [];
-  addHost(fleet, scenario, { faults: [{ worker: 1, direction: 'from-worker', frame: 2 + pick, do: 'crash' }] });
-  return [`h${fleet.hosts.length - 1}`];
+  if (kind === 'add fragile host')
+    addHost(fleet, scenario, { faults: [{ worker: 1, direction: 'from-worker', frame: 2 + pick, do: 'crash' }] });
+  return [];
 }
