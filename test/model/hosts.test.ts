@@ -36,6 +36,30 @@ describe('a host', () => {
       await pass(1_000);
     }));
 
+  it('gets no task while it is silent, so hosts that die together cost one attempt', () =>
+    withFleet(async (fleet) => {
+      const rack = [fleet.host(), fleet.host(), fleet.host()];
+      const run = fleet.run(chores(1, { ms: 1_000 }));
+      await pass(100);
+      for (const { host } of rack) fleet.killHost(host);
+      await pass(11_000);
+      fleet.host();
+      expect(await resultsOf(run)).toEqual(['0']);
+      expect(fleet.executions).toMatchObject([{ attempt: 1 }, { attempt: 2 }]);
+    }));
+
+  it('gets tasks for all its slots again after a silence', () =>
+    withFleet(async (fleet) => {
+      fleet.host({ size: 2 });
+      const pool = fleet.open();
+      await pass(100);
+      fleet.nats.host('h0').cutOff(5_000);
+      await pass(4_000);
+      consume(() => pool.solve(chores(3, { ms: 9_000 })));
+      await pass(2_000);
+      expect(fleet.executions).toHaveLength(2);
+    }));
+
   it('repeats the generator of a dead host, and no value comes twice', () =>
     withFleet(async (fleet) => {
       fleet.host();

@@ -22,6 +22,9 @@ export interface RegistryConfig {
   receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void;
   printed(message: LogMessage): void;
   changed(host: RemoteHost): void;
+  /** The host may be dead, or has turned out to be alive. */
+  doubted(host: RemoteHost): void;
+  trusted(host: RemoteHost): void;
   /** The session has ended: by a loss for this reason, or in order. */
   ended(host: RemoteHost, reason: string | undefined): void;
 }
@@ -139,6 +142,7 @@ export class HostRegistry {
     if (!host) return undefined;
     host.silentMs = 0;
     if (host.isOverdue) this.setOverdue(host, false);
+    if (host.withheld > 0) this.config.trusted(host);
     return host;
   }
 
@@ -178,6 +182,7 @@ export class HostRegistry {
     if (!this.farewell && !canJudge()) return;
     for (const host of [...this.hosts.values()]) {
       host.silentMs += terms.heartbeatMs;
+      if (host.silentMs >= Math.min(hostTimeout, terms.ackWait / 2)) this.config.doubted(host);
       if (host.silentMs >= (this.farewell ? hostTimeout : terms.ackWait)) this.end(host, 'went away');
       else if (host.silentMs >= hostTimeout && !host.isOverdue) this.setOverdue(host, true);
     }

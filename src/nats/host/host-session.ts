@@ -126,6 +126,16 @@ export class HostSession implements Tenant {
     this.channel.send(message);
   }
 
+  giveNotice(batch: Batch): void {
+    if (batch.notice) return;
+    batch.notice = 'sent';
+    this.send({ type: 'begun', slot: batch.slot.id, about: undefined });
+    this.channel.whenConfirmed(() => {
+      batch.notice = 'confirmed';
+      this.host.crew.update();
+    });
+  }
+
   newFamily(): string {
     return `${this.id.slice(this.id.indexOf('.') + 1)}.${this.families++}`;
   }
