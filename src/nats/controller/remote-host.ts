@@ -20,6 +20,8 @@ export class RemoteHost {
   silentMs = 0;
   /** It has been silent for `hostTimeout`. */
   isOverdue = false;
+  /** Idle slots that the plan does not have while the host is silent. */
+  withheld = 0;
   isStorageFull = false;
   /** Slots that other controllers leave to this one. */
   room: number = Number.POSITIVE_INFINITY;

@@ -48,6 +48,21 @@ export class RemoteSlots {
     });
   }
 
+  /** Gives a silent host no more tasks. If several die together, a task would lose an attempt with each. */
+  withhold(host: RemoteHost): void {
+    const idle = [...host.idle];
+    if (idle.length === 0 || host.phase !== 'serving') return;
+    host.withheld += idle.length;
+    for (const slot of idle) host.channel.send({ type: 'forget', slot });
+    this.remove(host, idle, undefined, () => undefined);
+  }
+
+  restore(host: RemoteHost): void {
+    const { withheld } = host;
+    host.withheld = 0;
+    if (host.phase === 'serving') this.add(host, withheld);
+  }
+
   retire(host: RemoteHost): void {
     this.placement.changed(host);
     this.dispatcher.together(() => {

@@ -32,7 +32,7 @@ export interface ControllerOptions<T = unknown>
   readonly logs?: 'capture' | 'ignore' | undefined;
   /** Milliseconds of silence after which the tasks of a host go to others, and a host gives up the calls of a controller, from 500. Time without a server does not count. Default 10,000. */
   readonly ackWait?: number | undefined;
-  /** Milliseconds of silence after which `quorum$` and `status$` show a host as lost, and other hosts are preferred, from 500. It keeps its tasks until `ackWait`. Default 3,000. */
+  /** Milliseconds of silence after which `quorum$` and `status$` show a host as lost, and it gets no more tasks, from 500. It keeps its tasks until `ackWait`. Default 3,000. */
   readonly hostTimeout?: number | undefined;
   /** Limits for all controllers of the pool together: concurrency, rate, keys and ids. Default: none; `rate`, `perKey` and `id` count within one controller. */
   readonly shared?: SharedLimits | undefined;
