@@ -45,7 +45,6 @@ async function simulate(simulation, hostCount, size, options) {
     connection,
     name: 'scale',
     scheduler: [...deliveries.keys()],
-    resultCapacity: 2 * slots,
     ...options,
   });
   pool$.pause();

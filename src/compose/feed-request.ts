@@ -80,6 +80,7 @@ export function streamFrom<T, R>(
       queue,
       marks: marks && ((values) => callInContext(inContext, () => marks(values as T[]))),
       resultCapacity,
+      growsWithSlots: options.growsWithSlots,
       total,
       maxAttempts,
       timeout: typeof timeout === 'number' ? timeout : undefined,

@@ -42,6 +42,8 @@ export type CheckedSolveOptions<T, R> = Checked<
   | 'on'
   | 'onProgress'
 > & {
+  /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
+  readonly growsWithSlots?: boolean | undefined;
   /** `limit` is `Infinity` if the strategy is `buffer`. */
   readonly overflow: { readonly strategy: Overflow['strategy']; readonly limit: number };
 };

@@ -67,7 +67,10 @@ export function fitToWindows<O extends { readonly resultCapacity: number }>(
   checked: O,
   given: StreamOptions = {},
 ): O {
-  if (!pool.window) return checked;
+  // A pool without workers of its own learns only later how many tasks it runs at a time.
+  const isOpenEnded = pool.size.max === 0 && given.resultCapacity === undefined;
+  const options = isOpenEnded ? { ...checked, growsWithSlots: true } : checked;
+  if (!pool.window) return options;
   const {
     transferTask,
     affinity,
@@ -75,7 +78,7 @@ export function fitToWindows<O extends { readonly resultCapacity: number }>(
     resultCapacity = Math.max(checked.resultCapacity, 2 * capacityOf(pool)),
   } = given;
   refuseWithWindow({ transferTask, affinity, 'perKey.rate': perKey?.rate });
-  return { ...checked, resultCapacity };
+  return { ...options, resultCapacity };
 }
 
 /** Returns the error of a pool whose option `window` does not match the kind of its solver. */

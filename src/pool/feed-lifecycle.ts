@@ -202,6 +202,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
         solver: request.solver,
         queue: pool.queue(request.queue),
         window: pool.window,
+        growsWithSlots: request.growsWithSlots,
         adopt: request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,

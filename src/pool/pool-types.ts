@@ -36,6 +36,7 @@ export interface FeedRequest {
   /** See `FeedConfig.adopt`. */
   readonly adopt?: ((task: Task) => void) | undefined;
   readonly resultCapacity: number;
+  readonly growsWithSlots?: boolean | undefined;
   /** Number of tasks that was announced for the scheduler. */
   readonly total?: number | undefined;
   readonly maxAttempts: number;

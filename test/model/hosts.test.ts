@@ -71,3 +71,15 @@ describe('a host', () => {
       expect(await resultsOf(run)).toEqual(['a#0', 'a#1', 'a#2', 'a#3']);
     }));
 });
+
+it.each([
+  { resultCapacity: undefined, begun: 1_100 },
+  { resultCapacity: 50, begun: 50 },
+])('a stream with resultCapacity $resultCapacity fills $begun of 1,100 slots', ({ resultCapacity, begun }) =>
+  withFleet(async (fleet) => {
+    fleet.host({ size: 11, concurrency: 100 });
+    consume(() => fleet.open().solve(chores(1_200, { ms: 9_000 }), { resultCapacity }));
+    await pass(100);
+    expect(fleet.executions.length).toBe(begun);
+  }),
+);

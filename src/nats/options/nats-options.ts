@@ -53,7 +53,7 @@ export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, Solv
    * Any other scheduler cannot continue a run.
    */
   readonly scheduler: Scheduler<T>;
-  /** Maximum number of results that are under way or wait to be taken, a whole number from 1. It is lower if they would exceed `queueBytes`. Default: `queueCapacity`, at least 1,024. */
+  /** Maximum number of results that are under way or wait to be taken, a whole number from 1. It is lower if they would exceed `queueBytes`. Default: `queueCapacity`, at least 1,024 and twice the slots of the hosts. */
   readonly resultCapacity?: number | undefined;
   /** @deprecated The old name of `batch`. */
   readonly chunk?: 'auto' | number | undefined;

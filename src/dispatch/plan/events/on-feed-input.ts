@@ -23,7 +23,7 @@ export function openFeed(state: PlanState, config: FeedConfig): void {
   const lane = openLane(state, config.label);
   const feed = newFeed(config, state.turns - 0.5, (lane ?? state).windows, lane);
   if (state.rankedCalls) rankCalls(state, feed);
-  widen(feed, state.addedSlots);
+  widen(state, feed, state.addedSlots);
   seedEstimate(state, feed);
   state.feeds.set(feed.id, feed);
   if (feed.routed) {
@@ -38,12 +38,13 @@ export function openFeed(state: PlanState, config: FeedConfig): void {
 export function resize(state: PlanState, by: number): void {
   state.addedSlots += by;
   for (const feed of state.feeds.values()) {
-    widen(feed, by);
+    widen(state, feed, by);
     markFeedChanged(state, feed);
   }
 }
 
-function widen(feed: Feed, slots: number): void {
+function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
+  if (feed.growsWithSlots) feed.resultCapacity = Math.max(feed.resultCapacity, 2 * addedSlots);
   if (feed.window > 0) feed.window += slots;
   if (feed.byteLimit) feed.byteLimit.slots += slots;
 }
@@ -77,6 +78,7 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     transfersTasks,
     routed: queue instanceof RoutingQueue ? queue : undefined,
     byteLimit: config.byteLimit,
+    growsWithSlots: config.growsWithSlots,
     adopt: config.adopt,
     taskBytes: 0,
     sourceOpen: true,

@@ -31,7 +31,9 @@ export interface FeedConfig {
   readonly byteLimit?: ByteLimit | undefined;
   /** Gives each task of the source its index and its earlier attempts, in a run that other controllers have begun. */
   readonly adopt?: ((task: Task) => void) | undefined;
-  readonly resultCapacity: number;
+  resultCapacity: number;
+  /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
+  readonly growsWithSlots?: boolean | undefined;
   /** Number of lost workers after which a task fails. */
   readonly maxAttempts: number;
   /** Time limit of an attempt in ms, for tasks without a limit of their own. */
