@@ -60,6 +60,15 @@ describe('a host', () => {
       expect(fleet.executions).toHaveLength(2);
     }));
 
+  it('gets credit for a generator with large results, although tasks behind it have reserved the room', () =>
+    withFleet(async (fleet) => {
+      fleet.host();
+      const tasks = [{ name: 'large', values: 3, padding: ' '.repeat(9_000) }, ...chores(20)];
+      const run = fleet.run(tasks, { batch: 10, storageBytes: 2 ** 17 });
+      await pass(1_000);
+      expect(run.results).toHaveLength(23);
+    }));
+
   it('repeats the generator of a dead host, and no value comes twice', () =>
     withFleet(async (fleet) => {
       fleet.host();

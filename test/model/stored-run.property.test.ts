@@ -53,7 +53,8 @@ async function play(fleet: Fleet, scenario: Scenario, more: RunOptions = {}) {
     ...streamOptionsOf(scenario),
     ...(scheduler && { scheduler: scheduler === 'array' ? tasks : slowly }),
     leaseTimeout: silenceMs,
-    storageBytes,
+    // The errors of many tasks would not fit.
+    storageBytes: withChildren(tasks).filter(({ fails }) => fails).length < 5 ? storageBytes : undefined,
     ...more,
   };
   const controllers: Controller[] = [];
@@ -129,7 +130,10 @@ describe('a stored run, with any features', () => {
       const { grouping, order, retryMs = 0 } = scenario.features;
       expectAll(results, tasks);
       for (const { results: own, times } of controllers) {
-        const early = own.filter((_, i) => (times[i] as number) < (times.at(-1) as number) - 500);
+        // A dead letter counts as taken only with the last result of its task.
+        const early = own.filter(
+          (result, i) => !result.endsWith('!') && (times[i] as number) < (times.at(-1) as number) - 500,
+        );
         const again = deliveries.filter(({ result, time }) => early.includes(result) && time > Math.max(...times));
         expect(again, 'delivered again').toEqual([]);
       }
@@ -153,7 +157,8 @@ describe('a stored run, with any features', () => {
 
   it(
     'begins no task twice with maxAttempts: 1, and gives each an outcome',
-    holds(scenarios(EVERYTHING), async (fleet, scenario) => {
+    // As on one machine, a task runs again if its worker crashes between its end and its answer.
+    holds(scenarios(EVERYTHING.filter((kind) => kind !== 'add fragile host')), async (fleet, scenario) => {
       const plain = scenario.tasks.map(({ values, fails, ...rest }) => rest);
       const { tasks, results, executions } = await play(
         fleet,

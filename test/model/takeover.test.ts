@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest';
-import { blackout, chores, pass, resultsOf, withFleet } from '../support/fleet/fleet.js';
+import { describe, expect, it, vi } from 'vitest';
+import { fault, StreamStore } from '../../src/testing/nats/stream-store.js';
+import { blackout, chores, pass, passUntil, resultsOf, withFleet } from '../support/fleet/fleet.js';
+import { latest } from '../support/mission.js';
 
 describe('the next controller of a run', () => {
   it('finds the result of a child that was handed out at its birth', () =>
@@ -54,3 +56,15 @@ describe('the next controller of a run', () => {
       expect(fleet.executions).toHaveLength(2);
     }));
 });
+
+it('deletes old checkpoints when their stream is full, if that has failed before', ({ onTestFinished }) =>
+  withFleet(async (fleet) => {
+    const purge = vi.spyOn(StreamStore.prototype, 'purge').mockReturnValue(fault('unavailable', 'not ready'));
+    onTestFinished(() => purge.mockRestore());
+    fleet.host();
+    const children = [{ name: 'child', ms: 9_000, padding: ' '.repeat(20_000) }];
+    const run = fleet.run([{ name: 'parent', children }], { storageBytes: 2 ** 17 });
+    await passUntil('it is full', () => latest(run.pool$.status$).storageFull);
+    purge.mockRestore();
+    expect(await resultsOf(run)).toEqual(['parent', 'child']);
+  }));

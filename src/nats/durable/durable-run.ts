@@ -50,6 +50,7 @@ export class DurableRun {
       queueBytes: options.queueBytes ?? DEFAULT_BYTES,
       isOrdered: options.ordered,
       slots: () => this.crew.engine.stages.dispatcher.state.addedSlots,
+      feed: () => [...this.crew.engine.stages.dispatcher.state.feeds.values()][0],
       consumed: (count) => this.sinkEvents?.consumed(count),
     });
     this.journal = new RunJournal({

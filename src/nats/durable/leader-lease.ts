@@ -21,6 +21,7 @@ export class LeaderLease {
   private renewedAt: number;
   /** Until when this controller has heard from the server without a break since then. */
   private awakeUntil: number;
+  private snapshotAt = 0;
   private purgedBefore = 0;
   private bytesSincePurge = Number.POSITIVE_INFINITY;
   private behindSince: number | undefined;
@@ -57,7 +58,8 @@ export class LeaderLease {
     const next = (): void => {
       const packet = packets[this.last - before];
       if (packet) return this.append(packet, next);
-      if (record.checkpoint?.isSnapshot) this.purge(before + 1);
+      if (record.checkpoint?.isSnapshot) this.snapshotAt = before + 1;
+      this.purge();
       done();
     };
     next();
@@ -79,6 +81,7 @@ export class LeaderLease {
     const attempt = (): void =>
       store.state.append(packet, this.last, (...[fault]) => {
         this.isStorageFull = fault?.kind === 'full';
+        if (this.isStorageFull) this.purge();
         if (!fault) stored();
         else if (fault.kind === 'refused') store.fail(store.state, fault);
         else this.verify(stored, () => store.timers.after(RETRY_MS, attempt));
@@ -121,8 +124,10 @@ export class LeaderLease {
     });
   }
 
-  private purge(before: number): void {
-    if (before - this.purgedBefore < PURGE_AFTER && this.bytesSincePurge < this.lead.info.maxBytes / 8) return;
+  private purge(): void {
+    const { snapshotAt: before, purgedBefore } = this;
+    const isWorthIt = before - purgedBefore >= PURGE_AFTER || this.bytesSincePurge >= this.lead.info.maxBytes / 8;
+    if (before <= purgedBefore || !(isWorthIt || this.isStorageFull)) return;
     this.store.state.purge(before, (...[fault]) => {
       if (fault) return;
       this.purgedBefore = before;

@@ -1,3 +1,5 @@
+import type { Feed } from '../../dispatch/plan/model/plan-state.js';
+
 /** Weight of a smaller result in the estimate. A larger one counts at once. */
 const WEIGHT = 0.1;
 
@@ -7,6 +9,7 @@ export interface ResultBudgetConfig {
   readonly queueBytes: number;
   readonly isOrdered: boolean;
   slots(): number;
+  feed(): Pick<Feed, 'inFlight' | 'outstandingResultCredit' | 'emittingTasks'> | undefined;
   /** Tells the plan that results were taken. A negative count takes room away. */
   consumed(count: number): void;
 }
@@ -31,7 +34,8 @@ export class ResultBudget {
     // The task whose turn it is counts on its share of the whole capacity.
     this.isLifted ||= isOrdered && areSeveral;
     const fitting = Math.min(slots() + queueBytes / this.resultBytes, this.storageBytes / 2 / this.resultBytes);
-    const withheld = this.isLifted ? 0 : Math.max(0, resultCapacity - Math.max(1, Math.floor(fitting)));
+    const capacity = Math.max(1, Math.floor(fitting), this.neededByGenerators(areSeveral ? count : 0));
+    const withheld = this.isLifted ? 0 : Math.max(0, resultCapacity - capacity);
     const change = this.withheld - withheld;
     this.withheld = withheld;
     if (change !== 0) consumed(change);
@@ -43,5 +47,13 @@ export class ResultBudget {
    */
   exempt(count: number): void {
     if (this.config.isOrdered && count !== 0) this.config.consumed(count);
+  }
+
+  /** Tasks that wait behind a generator keep their room until it has ended. So it needs room beyond theirs. */
+  private neededByGenerators(arrivingParts: number): number {
+    const feed = this.config.feed();
+    if (!feed || arrivingParts + feed.emittingTasks.size === 0) return 0;
+    const needed = feed.inFlight + feed.outstandingResultCredit - arrivingParts + 1;
+    return arrivingParts > 0 ? needed : Math.min(needed, this.config.resultCapacity - this.withheld);
   }
 }

@@ -47,6 +47,7 @@ const features = someOf({
   perSecond: oneOf(20, 3),
   scheduler: oneOf('array', 'slow'),
   silenceMs: oneOf(600),
+  queueBytes: oneOf(5_000),
   storageBytes: oneOf(2 ** 18),
   hasIds: oneOf(true),
   on: oneOf('gpu'),
@@ -113,7 +114,10 @@ export function choresOf({ tasks, features }: Scenario, prefix = ''): Chore[] {
   });
 }
 
-export const poolOptionsOf = ({ features: { queueCapacity, grouping, perSecond, silenceMs } }: Scenario) => ({
+export const poolOptionsOf = ({
+  features: { queueCapacity, queueBytes, grouping, perSecond, silenceMs },
+}: Scenario) => ({
+  queueBytes,
   ackWait: silenceMs,
   hostTimeout: silenceMs,
   queueCapacity,
