@@ -157,6 +157,9 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
       return onPartialResults(state, event, commands);
     case 'taken-back':
       return onTasksReturned(state, event, commands);
+    case 'transit-measured':
+      state.transitMs = event.ms;
+      return;
     case 'resized':
       return resize(state, event.by);
     case 'timed-out':

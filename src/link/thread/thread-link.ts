@@ -90,7 +90,7 @@ class ThreadLink implements Link {
     if (frame.type === 'abort') markAborted(this.block, frame.leases);
     else if (frame.type === 'stop' && frame.abort) markAborted(this.block);
     if (frame.type === 'tasks' && !transfer?.length)
-      sendRevocable(frame, this.batches, (revocable) => this.handle.post(packDown(revocable)));
+      sendRevocable(frame, this.batches, (revocable) => this.handle.post(packDown(revocable), frame.copies));
     else this.handle.post(packDown(frame), transfer);
   }
 

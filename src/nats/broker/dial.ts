@@ -17,7 +17,10 @@ const DEFAULTS: ConnectionOptions = {
 
 /** The failures that another try cannot mend, and what can. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/does not support 'tls'|'tls' is not available/, 'the server offers no TLS; turn it on there, or connect without the option tls'],
+  [
+    /does not support 'tls'|'tls' is not available/,
+    'the server offers no TLS; turn it on there, or connect without the option tls',
+  ],
   [
     /doesn't exist|ENOENT|EACCES: permission denied, open|EISDIR/,
     'a file for TLS cannot be read; check tls.caFile, tls.certFile and tls.keyFile',

@@ -11,10 +11,12 @@ import { batchMessage, LOST_WITH_HOST } from './batch-message.js';
 import type { JournalPort } from './journal-port.js';
 import type { RemoteHost } from './remote-host.js';
 import { SlotPlacement } from './slot-placement.js';
+import { TransitMeter } from './transit-meter.js';
 
 /** Shows each slot of a host to the dispatcher as a worker that runs one task at a time. */
 export class RemoteSlots {
   readonly placement: SlotPlacement = new SlotPlacement();
+  private readonly transit = new TransitMeter();
   private readonly engine: PoolEngine;
   private readonly dispatcher: Dispatcher;
   private readonly journal: JournalPort | undefined;
@@ -81,6 +83,7 @@ export class RemoteSlots {
         this.count(slot, -frame.values.length);
         host.tasks += frame.values.length;
         host.busyMs += frame.ranMs;
+        this.measureTransit(host, slot, frame.leases as LeaseId, answer.heldMs);
       }
       this.engine.workers.frame(slot, frame);
     }
@@ -167,6 +170,13 @@ export class RemoteSlots {
     host.channel.send(batchMessage(state, slot, frame, tasks, entries));
     this.count(slot, tasks.length);
     host.report();
+  }
+
+  private measureTransit(host: RemoteHost, slot: WorkerId, lease: LeaseId, heldMs: number | undefined): void {
+    const task = taskOf(this.dispatcher.state.workers.get(slot), lease);
+    if (!task || heldMs === undefined) return;
+    const ms = this.transit.measured(host, this.now() - task.leasedAt - heldMs);
+    if (ms !== undefined) this.dispatcher.apply({ type: 'transit-measured', ms });
   }
 
   private count(slot: WorkerId, change: number): void {

@@ -1,6 +1,7 @@
 import type { EncodedError } from '../../wire/worker-frames.js';
+import { piecesOf } from '../protocol/byte-parts.js';
 import { encode } from '../protocol/codec.js';
-import { MAX_HEADER_BYTES, piecesOf, writePacket } from '../protocol/packet.js';
+import { MAX_HEADER_BYTES, writePacket } from '../protocol/packet.js';
 import type { Checkpoint } from './run-ledger.js';
 
 /** How a run has ended: with all results, or with this error. */
@@ -22,7 +23,7 @@ export interface StateRecord {
 
 /** Returns the messages of a record that follows the sequence `after`. Their session is the id of the controller. */
 export function recordPackets(record: StateRecord, controller: string, after: number, maxBytes: number): Uint8Array[] {
-  return piecesOf(encode(record), maxBytes - MAX_HEADER_BYTES).map((piece, index, { length: count }) =>
-    writePacket({ kind: 'piece', session: controller, sequence: after + 1 + index, index, count }, [piece]),
+  return piecesOf([encode(record)], maxBytes - MAX_HEADER_BYTES).map((piece, index, { length: count }) =>
+    writePacket({ kind: 'piece', session: controller, sequence: after + 1 + index, index, count }, piece),
   );
 }

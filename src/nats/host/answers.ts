@@ -48,8 +48,9 @@ export function aboutOf({ message }: Batch, position: number, count: number): Ab
 export const resultsOf = ({ message, emitting }: Batch, position: number): number =>
   (message.frame.skips?.[position] ?? 0) + (emitting?.get(position)?.sent ?? 0);
 
-export function sendFrame({ slot }: Batch, frame: UpFrame, about?: About): void {
-  slot.tenant.send({ type: 'frame', slot: slot.id, frame, about });
+export function sendFrame({ slot, arrivedAt }: Batch, frame: UpFrame, about?: About): void {
+  const heldMs = (slot.worker?.lastAnswerAt ?? arrivedAt) - arrivedAt;
+  slot.tenant.send({ type: 'frame', slot: slot.id, frame, about, heldMs });
 }
 
 /** Sends the outcomes of a span to their controller. A result that cannot travel fails its own task, and no other. */

@@ -1,7 +1,8 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js';
-import { decode, encode } from './codec.js';
-import { LENGTH_BYTES, MAX_HEADER_BYTES, type Packet, piecesOf, Reassembler, writePacket } from './packet.js';
+import { type Parts, piecesOf, sizeOf } from './byte-parts.js';
+import { readMessage, writeMessage } from './message-codec.js';
+import { LENGTH_BYTES, MAX_HEADER_BYTES, type Packet, Reassembler, writePacket } from './packet.js';
 import { appendTo, SendWindow, WINDOW_BYTES } from './send-window.js';
 import { Timers } from './timers.js';
 
@@ -85,19 +86,21 @@ export class Channel<Out, In> {
   /** Throws, and sends nothing, if the message cannot be cloned or is too large. */
   send(message: Out): void {
     if (this.isClosed) return;
-    const bytes = encode(message);
-    if (bytes.length > MAX_MESSAGE_BYTES) {
-      const size = `${Math.ceil(bytes.length / MIB)} MiB are more than the ${MAX_MESSAGE_BYTES / MIB} MiB`;
+    const parts = writeMessage(message);
+    const bytes = sizeOf(parts);
+    if (bytes > MAX_MESSAGE_BYTES) {
+      const size = `${Math.ceil(bytes / MIB)} MiB are more than the ${MAX_MESSAGE_BYTES / MIB} MiB`;
       throw new RangeError(`${size} that can travel between machines: send a path or a key instead of the data`);
     }
-    const size = LENGTH_BYTES + bytes.length;
-    if (this.outboxBytes + size > this.bodyBytes) this.flush();
-    if (size > this.bodyBytes) {
-      const pieces = piecesOf(bytes, this.bodyBytes);
-      for (const [index, piece] of pieces.entries()) this.push('piece', [piece], index, pieces.length);
+    const size = LENGTH_BYTES + bytes;
+    const travelsAlone = parts.length > 1 || size > this.bodyBytes;
+    if (travelsAlone || this.outboxBytes + size > this.bodyBytes) this.flush();
+    if (travelsAlone) {
+      const pieces = piecesOf(parts, this.bodyBytes);
+      for (const [index, piece] of pieces.entries()) this.push('piece', piece, index, pieces.length);
       return;
     }
-    if (this.outbox.push(bytes) === 1) this.config.broker.soon(this.flush);
+    if (this.outbox.push(...parts) === 1) this.config.broker.soon(this.flush);
     this.outboxBytes += size;
   }
 
@@ -141,15 +144,15 @@ export class Channel<Out, In> {
     }
   }
 
-  private readonly take = (bytes: Uint8Array, position: number): void => {
+  private readonly take = (parts: Parts, position: number): void => {
     if (this.isClosed) return;
     let message: In;
     try {
-      message = decode(bytes) as In;
+      message = readMessage(parts) as In;
     } catch (error) {
       return this.config.unreadable(error);
     }
-    this.config.receive(message, bytes.length, position);
+    this.config.receive(message, sizeOf(parts), position);
   };
 
   private readonly flush = (): void => {

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { Deserializer, Serializer } from 'node:v8';
 import { describeClass } from '../../wire/clone-fault.js';
+import { copyOf, joined, type Parts, PartsCursor } from './byte-parts.js';
 
 /** The position in this list stands for the class in a message. */
 const VIEWS = [
@@ -19,12 +20,18 @@ const VIEWS = [
   'Float16Array',
 ];
 
+/** The bytes of a view of this size follow the clone instead of being copied into it. */
+const LARGE_BYTES = 16_384;
+/** A message begins with the length of its clone. */
+const PREFIX = new Uint8Array(4);
+
 const CANNOT_SHARE = 'memory cannot be shared with another machine: give a copy';
 
 const cannotClone = (message: string): DOMException => new DOMException(message, 'DataCloneError');
 
 /** Writes only the bytes that a view shows, not the whole buffer behind it. */
 class Writer extends Serializer {
+  readonly large: Uint8Array[] = [];
   declare _setTreatArrayBufferViewsAsHostObjects: (flag: boolean) => void;
   _getDataCloneError: (message: string) => Error = cannotClone;
 
@@ -40,14 +47,19 @@ class Writer extends Serializer {
     // A clone knows no subclasses: a Buffer arrives as a Uint8Array.
     this.writeUint32(VIEWS.indexOf(Reflect.get(Uint8Array.prototype, Symbol.toStringTag, value) ?? 'DataView'));
     this.writeUint32(value.byteLength);
-    this.writeRawBytes(value as Uint8Array);
+    if (value.byteLength < LARGE_BYTES) this.writeRawBytes(value as Uint8Array);
+    else this.large.push(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
   }
 }
 
 class Reader extends Deserializer {
+  declare buffer: Uint8Array | undefined;
+  readLarge: ((size: number) => Uint8Array) | undefined;
+
   _readHostObject(): ArrayBufferView {
     const kind = this.readUint32();
-    const copy = new Uint8Array(this.readRawBytes(this.readUint32()));
+    const size = this.readUint32();
+    const copy = size >= LARGE_BYTES && this.readLarge ? this.readLarge(size) : new Uint8Array(this.readRawBytes(size));
     return kind === 0 ? copy : new globalThis[VIEWS[kind] as 'DataView'](copy.buffer);
   }
 }
@@ -63,22 +75,43 @@ function refuseCompiledCode(value: unknown, seen: Set<object>): void {
 }
 
 /**
- * Writes a value as bytes, by the structured clone algorithm.
+ * Writes a value as bytes, by the structured clone algorithm. All parts but the first are the memory of the value
+ * itself, so they must be copied before it can change.
  *
  * @throws DOMException: `DataCloneError`, if something in it cannot be cloned or cannot leave this machine.
  */
-export function encode(value: unknown): Uint8Array {
+export function encodeParts(value: unknown): Parts {
   const writer = new Writer();
   writer._setTreatArrayBufferViewsAsHostObjects(true);
+  writer.writeRawBytes(PREFIX);
   writer.writeHeader();
   writer.writeValue(value);
   refuseCompiledCode(value, new Set());
-  return writer.releaseBuffer();
+  const clone = writer.releaseBuffer();
+  clone.writeUInt32LE(clone.length - PREFIX.length);
+  return [clone, ...writer.large.splice(0)];
 }
 
-/** Reads what `encode` wrote. Nothing in the value refers to `bytes`: each typed array has a buffer of its own size. */
-export function decode(bytes: Uint8Array): unknown {
-  const reader = new Reader(bytes);
+/** Like `encodeParts`, in one piece. */
+export const encode = (value: unknown): Uint8Array => joined(encodeParts(value));
+
+/**
+ * Reads what was encoded. Nothing in the value refers to `bytes`: each typed array has a buffer of its own size.
+ *
+ * @param large - gets the buffers of the large typed arrays
+ */
+export function decode(bytes: Uint8Array | Parts, large: ArrayBuffer[] = []): unknown {
+  const cursor = new PartsCursor(ArrayBuffer.isView(bytes) ? [bytes] : bytes);
+  const length = joined(cursor.take(PREFIX.length)).reduceRight((sum, byte) => sum * 256 + byte, 0);
+  const reader = new Reader(joined(cursor.take(length)));
+  reader.readLarge = (size) => {
+    const copy = copyOf(cursor.take(size));
+    large.push(copy.buffer);
+    return copy;
+  };
   reader.readHeader();
-  return reader.readValue();
+  const value: unknown = reader.readValue();
+  // Only a full garbage collection frees a reader, and so whatever it refers to.
+  reader.buffer = reader.readLarge = undefined;
+  return value;
 }

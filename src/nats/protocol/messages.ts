@@ -115,8 +115,12 @@ export interface About {
 export const INHERITED: WorkerId = 0;
 
 /** What became of tasks. Answers to aborted tasks have no `about`. */
-export type Answer = { readonly slot: WorkerId; readonly about: About | undefined } & (
-  | { readonly type: 'frame'; readonly frame: UpFrame }
+export type Answer = {
+  readonly slot: WorkerId;
+  readonly about: About | undefined;
+} & /** `heldMs` is the time since the tasks came to the host. */
+(
+  | { readonly type: 'frame'; readonly frame: UpFrame; readonly heldMs?: number }
   | { readonly type: 'timed-out'; readonly lease: LeaseId; readonly ranMs: number; readonly timeout: number }
   | { readonly type: 'begun' }
   /** The host no longer has these inherited tasks. */

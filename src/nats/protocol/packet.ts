@@ -1,5 +1,7 @@
 import { Buffer } from 'node:buffer';
-import { decode, encode } from './codec.js';
+import type { Parts } from './byte-parts.js';
+import { encode } from './codec.js';
+import { readMessage } from './message-codec.js';
 
 /** The first byte of every packet. It changes with the protocol, so that other versions do not misread each other. */
 const VERSION = 2;
@@ -82,25 +84,21 @@ export const packetListener =
   (bytes: Uint8Array): void => {
     const packet = readPacket(bytes);
     if (packet?.kind !== 'notice') return packet && received?.(packet);
-    const notice = readable<N>(packet.body);
+    const notice = readable<N>([packet.body]);
     if (notice) noticed(notice);
   };
 
 /** Returns undefined for a message that cannot be read, such as one that a much newer Node has written. */
-export function readable<M>(bytes: Uint8Array): M | undefined {
+export function readable<M>(parts: Parts): M | undefined {
   try {
-    return decode(bytes) as M;
+    return readMessage(parts) as M;
   } catch {
     return undefined;
   }
 }
 
-/** Cuts a message into pieces of at most `size` bytes. */
-export const piecesOf = (bytes: Uint8Array, size: number): Uint8Array[] =>
-  Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size));
-
 /** Takes a message, and the position of its first packet in the stream that it came from. */
-export type TakeMessage = (bytes: Uint8Array, position: number) => void;
+export type TakeMessage = (parts: Parts, position: number) => void;
 
 /** Turns packets into messages. Pieces may come in any order. */
 export class Reassembler {
@@ -117,7 +115,7 @@ export class Reassembler {
       for (let at = 0; at < bytes.length; ) {
         const start = at + LENGTH_BYTES;
         at = start + bytes.readUInt32LE(at);
-        take(bytes.subarray(start, at), position);
+        take([bytes.subarray(start, at)], position);
       }
       return;
     }
@@ -126,6 +124,9 @@ export class Reassembler {
     message.position = Math.min(message.position, position);
     if (message.pieces.set(index, body).size < count) return void this.incomplete.set(key, message);
     this.incomplete.delete(key);
-    take(Buffer.concat(Array.from({ length: count }, (_, at) => message.pieces.get(at))), message.position);
+    take(
+      Array.from({ length: count }, (_, at) => message.pieces.get(at) as Uint8Array),
+      message.position,
+    );
   }
 }

@@ -105,6 +105,7 @@ export type PlanEvent =
     }
   /** Hosts have come or gone, and with them room for so many tasks. */
   | { readonly type: 'resized'; readonly by: number }
+  | { readonly type: 'transit-measured'; readonly ms: number }
   /** Partial results arrived. They do not settle their tasks. */
   | { readonly type: 'parts'; readonly worker: WorkerId; readonly runs: readonly PartsRun[]; readonly at: number }
   /** An attempt exceeded its time limit. It has failed, whatever the worker still answers. */

@@ -182,6 +182,8 @@ export interface PlanState extends Lane {
   readonly grace: number;
   /** Lease blocks show which tasks are running. False if memory cannot be shared. */
   readonly canSeeRunning: boolean;
+  /** Milliseconds that a task and its answer travel, if the workers are on other machines; otherwise 0. */
+  transitMs: number;
   /**
    * Maximum number of tasks handed to one worker in its life; see `recycle.afterTasks`. Tasks that it gave back do not
    * count.
@@ -256,6 +258,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     stopTimeout,
     grace,
     canSeeRunning,
+    transitMs: 0,
     afterTasks,
     workers: new Map(),
     feeds: new IdMap(),

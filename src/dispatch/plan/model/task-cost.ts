@@ -62,7 +62,10 @@ export function seedEstimate(state: PlanState, feed: Feed): void {
 export function maxBatch(state: PlanState, feed: Feed): number {
   const { serviceMs = 0, sendMs = 0 } = feed;
   const target = isRevocable(state, feed) ? TARGET_MS : TARGET_NOT_REVOCABLE_MS;
-  return Math.floor(Math.min(MAX_BATCH, Math.max(1, target / serviceMs), Math.max(1, MAX_SEND_MS / sendMs)));
+  // One batch must keep a worker busy while the answer to the one before and the next one travel.
+  const { transitMs } = state;
+  const fitting = Math.min((target + 2 * transitMs) / serviceMs, (MAX_SEND_MS + transitMs / 4) / sendMs);
+  return Math.floor(Math.min(MAX_BATCH, Math.max(1, fitting)));
 }
 
 const isRevocable = ({ canSeeRunning }: PlanState, { transfersTasks }: Feed): boolean =>
@@ -86,9 +89,18 @@ export function recordSendTime(state: PlanState, feed: Feed | undefined, ms: num
 export const minTasksPerMessage = (serviceMs: number = MIN_MESSAGE_MS): number =>
   Math.max(1, Math.ceil(MIN_MESSAGE_MS / Math.max(serviceMs, MIN_MESSAGE_MS / MAX_BATCH)));
 
+/**
+ * Returns the running time in ms up to which a worker on another machine would lose more than 1 % between two tasks.
+ * It is 0 for tasks with one attempt: those that wait on a host are lost with it.
+ */
+export const worthSendingAheadMs = ({ transitMs }: PlanState, { maxAttempts }: Feed): number =>
+  maxAttempts > 1 ? 100 * transitMs : 0;
+
 /** Whether tasks of the feed are short enough for others to wait behind them. */
 export const isShort = (state: PlanState, feed: Feed): boolean =>
-  feed.serviceMs !== undefined && feed.serviceMs < (isRevocable(state, feed) ? LONG_TASK_MS : TARGET_NOT_REVOCABLE_MS);
+  feed.serviceMs !== undefined &&
+  feed.serviceMs <
+    (isRevocable(state, feed) ? LONG_TASK_MS + worthSendingAheadMs(state, feed) : TARGET_NOT_REVOCABLE_MS);
 
 /** Whether a task of the feed is not worth a message. In virtual time, tasks take no time at all, and neither do messages. */
 export const isTiny = ({ serviceMs = 0 }: Pick<Feed, 'serviceMs'>): boolean =>

@@ -1,6 +1,6 @@
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { resultRoom } from '../model/result-room.js';
-import { isShort, maxBatch, minTasksPerMessage, TARGET_MS } from '../model/task-cost.js';
+import { isShort, maxBatch, minTasksPerMessage, TARGET_MS, worthSendingAheadMs } from '../model/task-cost.js';
 import { readyCount } from './ready-tasks.js';
 
 /** The next batch is sent when a worker is expected to finish within this time, in ms. */
@@ -91,7 +91,8 @@ function canQueueBehind(state: PlanState, feed: Feed, worker: WorkerLedger): boo
   if (worker.abandoned.size > 0) return false;
   if (worker.unanswered === 0) return true;
   const leftMs = worker.busyUntil - state.now;
-  return leftMs <= PREFETCH_MS && leftMs >= -LATE_MS && !holdsLongTask(state, feed, worker);
+  const isDueSoon = leftMs <= PREFETCH_MS + worthSendingAheadMs(state, feed);
+  return isDueSoon && leftMs >= -LATE_MS - state.transitMs && !holdsLongTask(state, feed, worker);
 }
 
 /**

@@ -31,8 +31,9 @@ export function stealWork(state: PlanState, commands: Command[]): number | undef
     if (!worker || worker.nextLease === worker.notRevocableBefore) continue;
     if (usesLabels(state) && !hasTaker(state, worker)) continue;
     const count = queuedBehind(state, worker);
-    const lateAt = worker.busyUntil + (count < minTasksPerMessage(worker.lastTaskMs) ? delayMs : MIN_STEAL_MS);
-    if (remainingMs(state, worker, count) < MIN_STEAL_MS && state.now < lateAt)
+    const lateAt =
+      worker.busyUntil + state.transitMs + (count < minTasksPerMessage(worker.lastTaskMs) ? delayMs : MIN_STEAL_MS);
+    if (remainingMs(state, worker, count) < MIN_STEAL_MS + state.transitMs && state.now < lateAt)
       recheckAt = Math.min(recheckAt ?? lateAt, lateAt);
     else return revokeHalf(state, worker, count, commands);
   }
