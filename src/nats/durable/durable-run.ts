@@ -21,6 +21,7 @@ import { ResumingSource } from './resuming-source.js';
 import { RunJournal } from './run-journal.js';
 import { RunLeader } from './run-leader.js';
 import { RunStore } from './run-store.js';
+import { waitOutRates } from './wait-out-rates.js';
 
 /** One run of `natsPool` in one controller: an ordinary pool, with hosts for its crew and its journal on the server. */
 export class DurableRun {
@@ -36,6 +37,7 @@ export class DurableRun {
   private leading: { readonly leader: RunLeader; readonly lead: Lead } | undefined;
   /** What went wrong with the server, the lead or the streams. */
   private fault: Ending;
+  private isCutOff = false;
   /** Set once the run is ending here: cuts that short. */
   private hurry: (() => void) | undefined;
   private endWhenWon: (() => void) | undefined;
@@ -62,7 +64,10 @@ export class DurableRun {
       connected: (broker) => this.connected(broker),
       // Hosts stay until it is known how the run ends.
       stopped: () => undefined,
-      failed: (error) => this.fail(error),
+      failed: (error) => {
+        this.isCutOff = true;
+        this.fail(error);
+      },
     });
     this.crew.engine.observe({ retried: (task, _, afterMs) => this.journal.noteAttempts(task, afterMs) });
   }
@@ -166,6 +171,7 @@ export class DurableRun {
       cleared: () => this.elect(store),
       completed: () => source.stop(() => sink.end()),
       won: (lead) => {
+        if (lead.previous) waitOutRates(store, crew.engine.stages.dispatcher, lead.previous);
         this.leading = { lead, leader: new RunLeader({ store, lead, crew, journal, source, budget }) };
         if (this.endWhenWon) this.endWhenWon();
         else if (lead.record.epoch > 1 && !isRepeatable(this.options)) this.fail(cannotResume(this.options));
@@ -192,7 +198,10 @@ export class DurableRun {
       store.timers.after(this.options.leaseTimeout, close);
       return this.election?.withdraw(close);
     }
-    this.hurry = endRun({ store, crew, ...leading, ending, fault, isKept: ending !== undefined && this.isKept }, close);
+    this.hurry = endRun(
+      { store, crew, ...leading, ending, fault, isCutOff: this.isCutOff, isKept: ending !== undefined && this.isKept },
+      close,
+    );
   }
 }
 

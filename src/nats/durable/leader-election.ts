@@ -18,6 +18,8 @@ export interface Lead {
   /** The state stream; its last message is the claim. */
   readonly info: StreamInfo;
   readonly claimedAt: number;
+  /** The last record of the controller before. */
+  readonly previous: StateRecord | undefined;
 }
 
 export interface ElectionEvents {
@@ -117,6 +119,7 @@ export class LeaderElection {
     store.state.append(packet as Uint8Array, info.last, (...[fault, sequence]) => {
       if (this.isOver) return;
       if (!fault) this.win(record, sequence);
+      else if (fault.kind === 'full' && info.last === 0) store.state.delete(() => store.fail(store.state, fault));
       else if (fault.kind === 'full' || fault.kind === 'refused') store.fail(store.state, fault);
       // If only the reply was lost, the claim is read back.
       else this.poll(RETRY_MS / 5);
@@ -126,7 +129,13 @@ export class LeaderElection {
   private win(record: StateRecord, last: number): void {
     const { ledger, claimedAt = 0 } = this;
     this.stop();
-    this.events.won({ record, ledger, claimedAt, info: { ...(this.found as StreamInfo), last } });
+    this.events.won({
+      record,
+      previous: this.record,
+      ledger,
+      claimedAt,
+      info: { ...(this.found as StreamInfo), last },
+    });
   }
 
   private receive(sequence: number, bytes: Uint8Array): void {

@@ -1,6 +1,6 @@
 import type { LeaseId, WorkerId } from '../../contract/task.js';
 import type { Abandonment } from '../../dispatch/plan/model/worker-ledger.js';
-import type { BatchMessage, Terms, UpMessage } from '../protocol/messages.js';
+import type { BatchMessage, TaskName, Terms, UpMessage } from '../protocol/messages.js';
 
 /** A controller, as the scheduler of a host sees it. */
 export interface Tenant {
@@ -13,6 +13,8 @@ export interface Tenant {
   chargedMs: number;
   /** Throws, and sends nothing, if the message cannot travel. */
   send(message: UpMessage): void;
+  /** Says that a batch is about to have the host for itself. Its `notice` shows when the controller cannot miss that. */
+  giveNotice(batch: Batch): void;
   /** Returns a name for the child tasks of one answer. */
   newFamily(): string;
 }
@@ -37,6 +39,8 @@ export interface Batch {
   readonly arrivedAt: number;
   /** False until the mark of tasks that may be begun only once is stored. */
   mayStart: boolean;
+  /** See `Tenant.giveNotice`. */
+  notice?: 'sent' | 'confirmed';
   /** The lease of its first task in its worker. The lease of the controller is in the message. */
   first: LeaseId;
   startedAt: number;
@@ -46,6 +50,8 @@ export interface Batch {
   aborted: Map<number, Abandonment> | undefined;
   /** Tasks with several results, by position. */
   emitting: Map<number, Emitter> | undefined;
+  /** The tasks that a later controller was told to wait for. */
+  inherited: readonly TaskName[] | undefined;
 }
 
 export interface Emitter {
@@ -100,6 +106,7 @@ export const newBatch = (slot: Slot, message: BatchMessage, arrivedAt: number): 
   open: message.frame.values.length,
   aborted: undefined,
   emitting: undefined,
+  inherited: undefined,
 });
 
 export const batchesOf = ({ started, queued }: Slot): Batch[] => [...started, ...queued];

@@ -122,6 +122,7 @@ export type Answer = {
 (
   | { readonly type: 'frame'; readonly frame: UpFrame; readonly heldMs?: number }
   | { readonly type: 'timed-out'; readonly lease: LeaseId; readonly ranMs: number; readonly timeout: number }
+  /** Comes before tasks that may be begun only once, and before a task that has the host for itself. */
   | { readonly type: 'begun' }
   /** The host no longer has these inherited tasks. */
   | { readonly type: 'released' }

@@ -48,7 +48,7 @@ export class StreamStore {
 
   append(name: string, bytes: Uint8Array, after: number | undefined): Answer<number> {
     const stream = this.streams.get(name);
-    if (!stream) return fault('unavailable', 'no responders');
+    if (!stream) return fault('unavailable', `no answer: stream ${name} may be missing`);
     if (after !== undefined && after !== stream.last) return fault('conflict', `wrong last sequence: ${stream.last}`);
     if (stream.bytes + bytes.length > stream.maxBytes) return fault('full', 'maximum bytes exceeded');
     stream.messages.set(++stream.last, bytes);
