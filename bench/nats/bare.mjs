@@ -34,6 +34,7 @@ export const bare = (delayMs) => ({
         };
         await Promise.all(Array.from({ length: UNDER_WAY }, oneByOne));
         await results.close();
+        await streams.purge('results');
       },
       request: () => async (task) => (await nc.request('request', JSON.stringify(task), { timeout })).json(),
       twoPublishes: () => async (task) => {

@@ -8,6 +8,7 @@ import { median } from '../speed/statistics.mjs';
 import { begun, now } from './ledger.mjs';
 
 const HOSTS = 2;
+const WARM_UP_BYTES = 64_000;
 const WAITING_SLOTS = 8;
 const DYING_SLOTS = 4;
 
@@ -87,15 +88,21 @@ export const twentyMs = (engine) =>
   });
 
 /** Measures the megabytes per second of tasks that come back as their own results. */
-export function payload(engine, { forMs }, bytes) {
+export const payload = (engine, { forMs }, bytes) =>
+  session(engine, { bytes }, async (open) => {
+    if (bytes <= WARM_UP_BYTES) return echo(open, { warmUpMs: forMs, forMs }, bytes);
+    // Large tasks warm up in a run of their own. Otherwise much of the work that counts would be done before the clock starts.
+    await echo(open, { warmUpMs: 0, forMs }, WARM_UP_BYTES);
+    return echo(open, { warmUpMs: 0, forMs }, bytes);
+  });
+
+function echo(open, time, bytes) {
   const content = randomBytes(bytes);
   const weigh = (result) => {
     if (result.length !== bytes || result.at(-1) !== content.at(-1)) throw new Error('a result differs from its task');
     return bytes / 1e6;
   };
-  // With large tasks, much of the work that counts would be done during a warm-up.
-  const time = bytes < 100_000 ? { warmUpMs: forMs, forMs } : { warmUpMs: 0, forMs: 1.5 * forMs };
-  return session(engine, { bytes }, (open) => rate(open, time, () => new Uint8Array(content), weigh));
+  return rate(open, time, () => new Uint8Array(content), weigh);
 }
 
 /** Measures the median time of a call, one at a time, on one host. `way` is the method of the engine that makes it. */

@@ -1,5 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
-import { background, captureContext, channels, createSpinWait, snapshotTask, warn } from '#platform';
+import { background, captureContext, channels, createSpinWait, snapshotTask, toTable, warn } from '#platform';
 import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { StartTimer } from '../crew/timers.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
@@ -70,7 +70,7 @@ export function assemblePool(
       clock,
       fair: clock === wallClock ? fairClock : undefined,
       watch,
-      toTable: open?.toTable,
+      toTable: open ? open.toTable : toTable,
       isRemote: !open,
       hasLabels: !open,
       send: (worker, frame, transfer) => crew.send(worker, frame, transfer),

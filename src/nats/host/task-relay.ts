@@ -147,13 +147,14 @@ export class TaskRelay {
     const size = batch.open;
     const count = hasWindows() ? size : Math.min(size, worker.remainingTasks);
     const values = count < frame.values.length ? frame.values.slice(0, count) : frame.values;
+    const table = toTable && (values === frame.values ? frame.table : toTable(values));
     const first = worker.nextLease;
     batch.first = first;
     batch.startedAt = clock.now();
     worker.nextLease += size;
     worker.remainingTasks -= count;
     worker.batches.push(batch);
-    crew.send(worker.id, { ...frame, first, values, table: hasWindows() ? undefined : toTable?.(values) });
+    crew.send(worker.id, { ...frame, first, values, table: hasWindows() ? undefined : table });
     for (const [at, { allowed }] of batch.emitting ?? [])
       crew.send(worker.id, { type: 'credit', lease: first + at, until: allowed });
     if (timeouts) this.limits.arm(batch.startedAt + timeouts.shortest);

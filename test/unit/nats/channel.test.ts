@@ -74,3 +74,23 @@ it('goes on after a message that cannot be cloned', () => {
   clock.flush();
   expect(b.got).toEqual([2]);
 });
+
+it('sends typed arrays as they were at the call, in order, wherever the pieces are cut', () => {
+  const sizes = fc.array(fc.array(fc.constantFrom(0, 5, 16_383, 16_384, 40_000), { maxLength: 3 }), { maxLength: 4 });
+  const shown = (views: Uint8Array[]) => views.map(({ buffer }) => Buffer.from(buffer).toString('base64'));
+  fc.assert(
+    fc.property(sizes, fc.integer({ min: 1_000, max: 100_000 }), (messages, maxMessageBytes) => {
+      const { clock, a, b } = connected({ maxMessageBytes });
+      const sent = messages.map((lengths) => {
+        const views = lengths.map((length, at) => new Uint8Array(length).map((_, n) => (n + at) % 251));
+        const before = shown(views);
+        a.channel.send(views);
+        for (const view of views) view.fill(0);
+        return before;
+      });
+      clock.flush();
+      expect((b.got as Uint8Array[][]).map(shown)).toEqual(sent);
+    }),
+    runs(30),
+  );
+});

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decode, encode } from '../../src/nats/protocol/codec.js';
+import { decode, encode } from '../../../src/nats/protocol/codec.js';
 
 const copy = <V>(value: V): V => decode(encode(value)) as V;
 
