@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { connect } from '@nats-io/transport-node';
 import { ConnectionError, natsPool, ServerVersionError, serveWorkers } from 'rearguard/nats';
 import { lastValueFrom } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { findNatsServer, freePorts, tie } from '../../scripts/nats-server.mjs';
 import type { Broker } from '../../src/contract/broker.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -52,14 +52,17 @@ async function expectBothToFail(connection: Parameters<typeof connectBroker>[0],
   );
 }
 
-it('a server without JetStream is refused', async () => {
-  const [port] = await freePorts(1);
-  const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });
-  const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
-  tie(child);
-  await expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/);
-  child.kill('SIGKILL');
-  await once(child, 'exit');
+describe('a server without JetStream', () => {
+  let port: number | undefined;
+  beforeAll(async () => {
+    [port] = await freePorts(1);
+    const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });
+    const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
+    tie(child);
+    return () => child.kill('SIGKILL') && once(child, 'exit');
+  });
+
+  it('is refused', () => expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/));
 });
 
 describe('a user who may not do everything', () => {

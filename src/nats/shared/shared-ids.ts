@@ -4,8 +4,8 @@ import type { FailedAttempt } from '../../contract/outcome.js';
 import type { Task } from '../../contract/task.js';
 import { decodeFailure, encodeFailure, type Failure } from '../../journal/failure-codec.js';
 import { type DuplicateQueue, Duplicates, type SharedOutcome } from '../../queue/routing/duplicates.js';
+import { joined, piecesOf } from '../protocol/byte-parts.js';
 import { decode, encode } from '../protocol/codec.js';
-import { piecesOf } from '../protocol/packet.js';
 import { STATEMENT_BYTES } from './claim-log.js';
 import type { Statement } from './claim-replica.js';
 import { type Permit, type Permits, resourceOf } from './permits.js';
@@ -115,7 +115,9 @@ export class SharedIds extends Duplicates {
     const waiting = [...table.lineOf(resource)].filter((id) => id !== this.permitOf(resource)?.claim.id);
     const whole = waiting.length > 0 ? bytesOf(outcome) : undefined;
     if (!whole || whole.length > log.maxBytes * MAX_SHARE) return;
-    for (const [at, bytes] of piecesOf(whole, log.entryBytes - STATEMENT_BYTES).entries())
+    for (const [at, bytes] of piecesOf([whole], log.entryBytes - STATEMENT_BYTES)
+      .map(joined)
+      .entries())
       log.say({ type: 'outcome', resource, at, bytes });
     const digest = digestOf(whole);
     for (const id of waiting) log.say({ type: 'answer', id, resource, digest });
