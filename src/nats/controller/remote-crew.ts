@@ -111,6 +111,8 @@ export class RemoteCrew implements PoolCrew {
         this.slots.placement.rebalance();
         this.engine.changed();
       },
+      doubted: (host) => this.slots.withhold(host),
+      trusted: (host) => this.slots.restore(host),
       ended: (host, reason) => this.ended(host, reason),
     });
     return this.registry;

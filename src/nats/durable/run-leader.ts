@@ -164,7 +164,6 @@ export class RunLeader {
   private tick(ms: number): void {
     const { store, crew } = this.config;
     if (this.lastNews) return;
-    this.lease.ticked();
     this.isPurgeDue = true;
     this.checkpoint();
     if (!this.found || !store.broker.isConnected) return;
@@ -183,6 +182,7 @@ export class RunLeader {
     this.isInspecting = true;
     store.info(store.results, (info) => {
       this.isInspecting = false;
+      this.lease.heard();
       const isIntact = info?.created === created && info.first <= this.read + 1 + this.unread.length;
       if (!isIntact) this.resultsAreGone();
     });
