@@ -65,7 +65,8 @@ const project = (name: string, timeoutMs: number, groupOrder: number) => ({
     hookTimeout: timeoutMs * SLOWDOWN,
     sequence: { groupOrder },
     // By default Vitest leaves one processor free, which is half of a small machine. The later groups fill it by themselves.
-    ...(groupOrder <= 3 && { maxWorkers: Math.max(2, availableParallelism() - 1) }),
+    // The tests of group 2 mostly wait for time limits. All projects of a group must have the same number.
+    ...(groupOrder <= 3 && { maxWorkers: Math.max(groupOrder === 2 ? 3 : 2, availableParallelism() - 1) }),
   },
 });
 
@@ -118,9 +119,7 @@ function manyMachines() {
     process.env.NATS_LEFT_OUT = 'said';
     return [];
   }
-  const { test: defaults, ...rest } = project('nats', 60_000, 2);
-  // These tests mostly wait for time limits.
-  const test = { ...defaults, maxWorkers: Math.max(3, availableParallelism() - 1) };
+  const { test, ...rest } = project('nats', 60_000, 2);
   if (url) return [{ ...rest, test: { ...test, exclude: ['test/nats/faults/**', 'test/nats/support.test.ts'] } }];
   if (!existsSync(CACHED_NEWEST)) return [{ ...rest, test }];
   const include = process.env.NATS_NEWEST === 'all' ? test.include : ['test/nats/faults/**/*.test.ts'];
