@@ -54,12 +54,13 @@ export async function runSeed(settings) {
 
   try {
     await Promise.all([startController(), ...Array.from({ length: HOSTS }, (_, at) => startWorkers(at))]);
-    hang(results).then(over.resolve);
     let ended;
     over.promise.then((message) => {
       ended = message;
     });
     let struck = 0;
+    // Kills may follow each other so closely that no result comes between them.
+    hang(() => `${struck} ${statSync(results, { throwIfNoEntry: false })?.size}`).then(over.resolve);
     for (const kill of planOf(seed, kills)) {
       while (!ended && linesOf(results).length < kill.progress * tasks) await pause(20);
       await Promise.race([pause(kill.afterMs), over.promise]);
@@ -88,13 +89,13 @@ export async function runSeed(settings) {
 
 const linesOf = (file) => readFileSync(file, 'utf8').split('\n').slice(0, -1);
 
-/** Resolves when the file has not grown for `HANG_MS`. */
-async function hang(file) {
-  let size = -1;
+/** Resolves when `progress` has not changed for `HANG_MS`. */
+async function hang(progress) {
+  let last;
   for (let quietSince = performance.now(); performance.now() - quietSince < HANG_MS; ) {
-    const now = statSync(file, { throwIfNoEntry: false })?.size;
-    if (now !== size) quietSince = performance.now();
-    size = now;
+    const now = progress();
+    if (now !== last) quietSince = performance.now();
+    last = now;
     await pause(250, undefined, { ref: false });
   }
   return { hung: true };
