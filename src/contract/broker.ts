@@ -42,6 +42,8 @@ export interface Broker {
   publish(subject: string, bytes: Uint8Array): void;
   /** Listens to one subject, without wildcards. Returns what stops it. */
   subscribe(subject: string, receive: (bytes: Uint8Array) => void): () => void;
+  /** Says that a whole message, received or sent and confirmed, will not be read again. Its memory may be freed. */
+  free?(bytes: Uint8Array): void;
   /** Refers to a stream, which need not exist. */
   stream(name: string, subject: string): BrokerStream;
 }

@@ -165,6 +165,16 @@ describe('a reader', () => {
   });
 });
 
+it('frees a large message only after it was sent, and never one that shares its buffer', async () => {
+  const broker = await connectBroker(server().url).broker;
+  const [whole, part] = [new Uint8Array(5e5).fill(7), new Uint8Array(5e5).subarray(1)];
+  const heard = new Promise((resolve) => broker.subscribe('freed', (bytes) => resolve(bytes.at(-1))));
+  await streamOf(broker, 'freed').create(1_000);
+  broker.publish('freed', whole);
+  for (const bytes of [whole, part]) broker.free?.(bytes);
+  expect([await heard, whole.length, part.length]).toEqual([7, 0, 5e5 - 1]);
+});
+
 describe('disconnecting', () => {
   expectNothingLeftBehind();
 

@@ -1,6 +1,7 @@
 import type { NatsConnection, Status } from '@nats-io/transport-node';
 import type { Broker, BrokerClient, BrokerStream } from '../../contract/broker.js';
 import { ConnectionError } from '../nats-errors.js';
+import { messageFreer } from './free-message.js';
 import { JetStreamRequests } from './jetstream-requests.js';
 import { natsStream } from './nats-stream.js';
 import { checkServerVersion } from './server-version.js';
@@ -14,6 +15,7 @@ const HEADER_BYTES = 128;
 /** A NATS connection, as one controller or host uses it. */
 export class NatsBroker implements Broker {
   maxMessageBytes = 0;
+  readonly free: (bytes: Uint8Array) => void = messageFreer();
   private readonly nc: NatsConnection;
   private readonly client: BrokerClient;
   private readonly session: Session;

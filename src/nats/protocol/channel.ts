@@ -34,7 +34,7 @@ export interface ChannelConfig<In> {
  */
 export class Channel<Out, In> {
   private readonly config: ChannelConfig<In>;
-  private readonly window = new SendWindow();
+  private readonly window = new SendWindow((packet) => this.config.broker.free?.(packet));
   private readonly reassembler = new Reassembler();
   private readonly timers: Timers;
   private readonly bodyBytes: number;
@@ -42,6 +42,8 @@ export class Channel<Out, In> {
   private outboxBytes = 0;
   /** Packets that have come before their turn. */
   private readonly early = new Map<number, readonly [Packet, number]>();
+  /** The packets of the message that is being put together. */
+  private readonly assembling: Uint8Array[] = [];
   private received = 0;
   private unacknowledgedBytes = 0;
   private resends = 0;
@@ -140,8 +142,14 @@ export class Channel<Out, In> {
       if (position === 0) this.unacknowledgedBytes += next[0].body.length;
       if (this.unacknowledgedBytes >= WINDOW_BYTES / 4) this.signal('ack', 0);
       this.reassembler.add(next[0], next[1], this.take);
+      this.freeWhenRead(next[0]);
       next = this.early.get(this.received);
     }
+  }
+
+  private freeWhenRead({ bytes, index, count }: Packet): void {
+    this.assembling.push(bytes);
+    if (index + 1 >= count) for (const each of this.assembling.splice(0)) this.config.broker.free?.(each);
   }
 
   private readonly take = (parts: Parts, position: number): void => {

@@ -27,6 +27,8 @@ export interface Packet {
   /** Number of pieces. */
   readonly count: number;
   readonly body: Uint8Array;
+  /** Header and body. */
+  readonly bytes: Uint8Array;
 }
 
 const [KIND, SEQUENCE, ACK, INDEX, COUNT, SESSION_LENGTH, SESSION] = [1, 2, 10, 18, 22, 26, 27];
@@ -73,6 +75,7 @@ export function readPacket(message: Uint8Array): Packet | undefined {
     index: bytes.readUInt32LE(INDEX),
     count: bytes.readUInt32LE(COUNT),
     body: bytes.subarray(end),
+    bytes,
   };
 }
 

@@ -20,6 +20,12 @@ export class SendWindow {
   private bytesUnderWay = 0;
   private readonly waiters = new ArrayQueue<{ readonly until: number; done(): void }>();
   private transmit: Transmit | undefined;
+  private readonly free: ((packet: Uint8Array) => void) | undefined;
+
+  /** @param free - gets each packet that is confirmed */
+  constructor(free?: (packet: Uint8Array) => void) {
+    this.free = free;
+  }
 
   /** Begins to send. */
   open(transmit: Transmit): void {
@@ -35,7 +41,9 @@ export class SendWindow {
   }
 
   confirm(sequence: number): void {
-    const bytes = this.underWay.get(sequence)?.length ?? 0;
+    const packet = this.underWay.get(sequence);
+    const bytes = packet?.length ?? 0;
+    if (packet) this.free?.(packet);
     this.underWay.delete(sequence);
     this.bytesUnderWay -= bytes;
     this.backlog -= bytes;

@@ -15,7 +15,10 @@ function connected({ maxMessageBytes = 1_000, delayMs = 1, isLost = (): boolean 
     const broker = {
       maxMessageBytes,
       soon: (work) => void clock.schedule(work),
-      publish(_, bytes) {
+      // Whoever reads a packet after freeing it gets nonsense.
+      free: (bytes) => void bytes.fill(255),
+      publish(_, published) {
+        const bytes = new Uint8Array(published);
         expect(bytes.length).toBeLessThanOrEqual(maxMessageBytes);
         end.sentBytes += bytes.length;
         if (!isLost()) clock.schedule(() => arrive(1 - side)(bytes), delayMs);
