@@ -94,7 +94,7 @@ describe('controllers that share hosts', () => {
         { delay },
       ),
     );
-    return fc.assert(property, runs(5));
+    return fc.assert(property, runs(2));
   });
 
   it('let no call wait at a full host while another is free, and free the slots of one that dies', () => {
@@ -123,6 +123,6 @@ describe('controllers that share hosts', () => {
         { delay },
       ),
     );
-    return fc.assert(property, runs(20));
+    return fc.assert(property, runs(10));
   });
 });

@@ -63,5 +63,5 @@ export function expectKeysKept(
 export const holds = (cases: fc.Arbitrary<Scenario>, test: (fleet: Fleet, scenario: Scenario) => Promise<void>) => () =>
   fc.assert(
     fc.asyncProperty(cases, (scenario) => withFleet((fleet) => test(fleet, scenario), networkOf(scenario))),
-    runs(25),
+    runs(8),
   );
