@@ -68,7 +68,9 @@ async function rate(open, { warmUpMs, forMs }, taskAt, weigh = () => 1) {
 
 /** Measures the tasks per second, end to end, with tasks that do nothing. */
 export const tiny = (engine, { forMs }) =>
-  session(engine, { slots: engine.tinySlots }, (open) => rate(open, { warmUpMs: forMs, forMs }, (n) => ({ n, ms: 0 })));
+  session(engine, { slots: engine.tinySlots }, (open) =>
+    rate(open, { warmUpMs: 2 * forMs, forMs }, (n) => ({ n, ms: 0 })),
+  );
 
 /** Measures the share of time in which the slots had a task, with tasks that wait 20 ms. */
 export const twentyMs = (engine) =>
@@ -111,7 +113,8 @@ export const latency = (engine, { forMs }, way) =>
     const call = await open[way]();
     await call({ n: 0, ms: 0 });
     const times = [];
-    const from = now() + forMs;
+    // V8 needs thousands of calls to compile their path.
+    const from = now() + 3 * forMs;
     for (let n = 1, at = now(); at < from + forMs / 2; at = now()) {
       await call({ n: n++, ms: 0 });
       if (at > from) times.push(now() - at);

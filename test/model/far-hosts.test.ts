@@ -29,3 +29,14 @@ it('a host far away is sent no long task ahead that would be lost with it', () =
     await passUntil('the run ends', () => run.ending);
     expect(run.results.filter((result) => result.endsWith('!'))).toHaveLength(1);
   }, FAR));
+
+it('the task of a killed host begins elsewhere after ackWait, even if heartbeats do not divide that', () =>
+  withFleet(async (fleet) => {
+    fleet.host();
+    fleet.run(chores(1, { ms: 500 }), { ackWait: 2_000 });
+    await pass(100);
+    fleet.killHost('h0');
+    fleet.host();
+    await pass(2_100);
+    expect(fleet.executions.map(({ host }) => host)).toEqual(['h0', 'h1']);
+  }, FAR));

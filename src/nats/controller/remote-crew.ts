@@ -95,7 +95,8 @@ export class RemoteCrew implements PoolCrew {
   /** Begins to look for hosts. */
   invite(broker: Broker, run?: StoredRun, isLeading: () => boolean = () => true): HostRegistry {
     const { name: pool, ackWait, hostTimeout, grace, stopTimeout, logs } = this.options;
-    const heartbeatMs = Math.min(ackWait, hostTimeout, 3_000) / HEARTBEATS;
+    // Fractions could add up to just below the limit, which would cost one more heartbeat.
+    const heartbeatMs = Math.ceil(Math.min(ackWait, hostTimeout, 3_000) / HEARTBEATS);
     this.gate?.permits.replica.log.connect(broker);
     this.registry = new HostRegistry({
       broker,
