@@ -122,7 +122,8 @@ function manyMachines() {
   const { test, ...rest } = project('nats', 60_000, 2);
   if (url) return [{ ...rest, test: { ...test, exclude: ['test/nats/faults/**', 'test/nats/support.test.ts'] } }];
   if (!existsSync(CACHED_NEWEST)) return [{ ...rest, test }];
-  const include = process.env.NATS_NEWEST === 'all' ? test.include : ['test/nats/faults/**/*.test.ts'];
+  const include =
+    process.env.NATS_NEWEST === 'all' ? ['test/{nats,contract}/**/*.test.ts'] : ['test/nats/faults/**/*.test.ts'];
   const newest = { ...test, name: 'nats-newest', include, env: { NATS_SERVER_BIN: CACHED_NEWEST } };
   return [
     { ...rest, test },
