@@ -3,13 +3,15 @@ import type { Ending } from '../../pool/pool-types.js';
 import { encodeError } from '../../wire/decode-registered-error.js';
 import type { EncodedError } from '../../wire/worker-frames.js';
 import type { RemoteCrew } from '../controller/remote-crew.js';
-import { ConnectionError, ReplacedError, RunDeletedError } from '../nats-errors.js';
+import { ConnectionError, ReplacedError, RunDeletedError, StorageFullError } from '../nats-errors.js';
 import type { Lead } from './leader-election.js';
 import type { RunLeader } from './run-leader.js';
 import type { RunStore } from './run-store.js';
 
 /** How long the server may take for the last record and the deletion. After that they are left to the next controller. */
 const CLEAN_UP_MS = 10_000;
+/** How long the last record waits for room on a full server. */
+const ROOM_MS = 1_000;
 /** Waiting controllers get so many of these pauses to read how the run has ended. */
 const PAUSES = 100;
 const PAUSE_MS = 10;
@@ -47,6 +49,12 @@ export function endRun(
       store.timers.after(PAUSE_MS, () => deleteWhenRead(info?.readers ? pauses - 1 : 0)),
     );
   };
+  const endWithoutRecord = (): void => {
+    leader.resign({});
+    if (isKept) stored();
+    else deleteWhenRead(0);
+  };
+  store.timers.after(ROOM_MS, () => leader.lease.isStorageFull && endWithoutRecord());
   store.timers.after(CLEAN_UP_MS, stored);
   if (isCutOff || error instanceof ReplacedError || error instanceof ConnectionError) {
     leader.resign({});
@@ -55,11 +63,8 @@ export function endRun(
   } else if (leader.lease.isDeleted) {
     leader.resign({});
     store.info(store.state, (info) => (info ? stored() : store.results.delete(stored)));
-  } else if (leader.lease.isStorageFull) {
-    leader.resign({});
-    if (isKept) stored();
-    else deleteWhenRead(0);
-  } else if (isKept) leader.resign({ leaseMs: 0 }, stored);
+  } else if (error instanceof StorageFullError && leader.lease.isStorageFull) endWithoutRecord();
+  else if (isKept) leader.resign({ leaseMs: 0 }, stored);
   else leader.resign({ ending: { error: ending && summaryOf(ending.error) } }, () => deleteWhenRead(PAUSES));
   if (error instanceof RunDeletedError) crew.part({ how: 'deleted', message: error.message }, finish('hosts'));
   else crew.part({ how: isKept ? 'kept' : 'over' }, finish('hosts'));

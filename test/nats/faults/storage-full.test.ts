@@ -67,6 +67,15 @@ it('status$ says that storage is full, and the run goes on when there is room', 
   expect(latest(pool$.status$).storageFull).toBe(false);
 });
 
+it('a run that completes on a full server leaves nothing there', async () => {
+  const url = await serverWith('6MB');
+  const { pool, tasks$, end } = await begun(url);
+  await fill(url);
+  tasks$.complete();
+  expect(await end).toEqual([0]);
+  expect(await streamsOf(url, pool.name)).toEqual([]);
+});
+
 it('the run fails after storageTimeout, and leaves nothing on the server', async () => {
   const url = await serverWith('6MB');
   const { pool, tasks$, end } = await begun(url, { storageTimeout: 300, leaseTimeout: 500 });

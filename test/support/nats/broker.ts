@@ -37,7 +37,7 @@ export function connectBroker(given: Parameters<typeof natsConnector>[0] | Inlin
 }
 
 const ask = <V>(request: (reply: Reply<V>) => void): Promise<V> =>
-  new Promise((resolve, reject) => request((fault, value) => (fault ? reject(fault) : resolve(value))));
+  new Promise((resolve, reject) => request((...[fault, value]) => (fault ? reject(fault) : resolve(value))));
 
 /** A stream with promises, which reject with the fault. */
 export function streamOf(broker: Broker, name: string) {
