@@ -62,9 +62,10 @@ export function seedEstimate(state: PlanState, feed: Feed): void {
 export function maxBatch(state: PlanState, feed: Feed): number {
   const { serviceMs = 0, sendMs = 0 } = feed;
   const target = isRevocable(state, feed) ? TARGET_MS : TARGET_NOT_REVOCABLE_MS;
-  // One batch must keep a worker busy while the answer to the one before and the next one travel.
+  // One batch must keep a worker busy while the answer to the one before and the next one travel. Under load, that
+  // takes several times as long as the shortest trip.
   const { transitMs } = state;
-  const fitting = Math.min((target + 2 * transitMs) / serviceMs, (MAX_SEND_MS + transitMs / 4) / sendMs);
+  const fitting = Math.min((target + 5 * transitMs) / serviceMs, (MAX_SEND_MS + transitMs / 4) / sendMs);
   return Math.floor(Math.min(MAX_BATCH, Math.max(1, fitting)));
 }
 
