@@ -1,4 +1,3 @@
-import { describeThrown } from '../errors/describe-thrown.js';
 import { RearguardError } from '../errors/error-classes.js';
 
 /** No NATS server could be reached or used: the address is wrong, the credentials were refused, JetStream is off, or a permission is missing. `cause` is the error of the NATS client. */
@@ -36,7 +35,3 @@ export class RunDeletedError extends RearguardError {
 export class StorageFullError extends RearguardError {
   override readonly name = 'StorageFullError';
 }
-
-/** Wraps an error of the NATS client in a `ConnectionError` that says what failed. Errors of this library are returned unchanged. */
-export const asConnectionError = (error: unknown, what: string): unknown =>
-  error instanceof RearguardError ? error : new ConnectionError(`${what}: ${describeThrown(error)}`, { cause: error });
