@@ -68,3 +68,13 @@ it('deletes old checkpoints when their stream is full, if that has failed before
     purge.mockRestore();
     expect(await resultsOf(run)).toEqual(['parent', 'child']);
   }));
+
+it('bounds by bytes what generators give behind the task whose turn it is', () =>
+  withFleet(async (fleet) => {
+    fleet.host({ size: 2 });
+    const large = chores(200, { values: 3, padding: ' '.repeat(10_000) });
+    const run = fleet.run([{ name: 'slow', ms: 5_000 }, ...large], { ordered: true, queueBytes: 300_000 });
+    await pass(4_000);
+    expect(fleet.nats.storedBytes).toBeLessThan(1_000_000);
+    expect(await resultsOf(run)).toHaveLength(601);
+  }));

@@ -1,4 +1,5 @@
 import type { Feed } from '../../dispatch/plan/model/plan-state.js';
+import { MAX_CREDIT } from '../../dispatch/plan/model/result-room.js';
 
 /** Weight of a smaller result in the estimate. A larger one counts at once. */
 const WEIGHT = 0.1;
@@ -9,7 +10,7 @@ export interface ResultBudgetConfig {
   readonly queueBytes: number;
   readonly isOrdered: boolean;
   slots(): number;
-  feed(): Pick<Feed, 'inFlight' | 'outstandingResultCredit' | 'emittingTasks'> | undefined;
+  feed(): Readonly<Feed> | undefined;
   /** Tells the plan that results were taken. A negative count takes room away. */
   consumed(count: number): void;
 }
@@ -21,7 +22,8 @@ export class ResultBudget {
   private readonly config: ResultBudgetConfig;
   private resultBytes = 0;
   private withheld = 0;
-  private isLifted = false;
+  /** The stream is ordered, and its tasks give several results. */
+  private hasHead = false;
 
   constructor(config: ResultBudgetConfig) {
     this.config = config;
@@ -31,11 +33,10 @@ export class ResultBudget {
     const { resultCapacity, queueBytes, isOrdered, slots, consumed } = this.config;
     const size = bytes / count;
     this.resultBytes = Math.max(size, this.resultBytes + WEIGHT * (size - this.resultBytes));
-    // The task whose turn it is counts on its share of the whole capacity.
-    this.isLifted ||= isOrdered && areSeveral;
     const fitting = Math.min(slots() + queueBytes / this.resultBytes, this.storageBytes / 2 / this.resultBytes);
     const capacity = Math.max(1, Math.floor(fitting), this.neededByGenerators(areSeveral ? count : 0));
-    const withheld = this.isLifted ? 0 : Math.max(0, resultCapacity - capacity);
+    const surplus = resultCapacity - capacity;
+    const withheld = Math.max(0, this.hasHead || (isOrdered && areSeveral) ? this.sparingHead(surplus) : surplus);
     const change = this.withheld - withheld;
     this.withheld = withheld;
     if (change !== 0) consumed(change);
@@ -47,6 +48,17 @@ export class ResultBudget {
    */
   exempt(count: number): void {
     if (this.config.isOrdered && count !== 0) this.config.consumed(count);
+  }
+
+  /** The task whose turn it is counts on a share of the room, whatever the others hold. Only free room beyond it may be withheld. */
+  private sparingHead(surplus: number): number {
+    const feed = this.config.feed();
+    if (!feed) return 0;
+    const spare = feed.resultCapacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - MAX_CREDIT;
+    // The share is set aside once. If it is not free later, that task uses it.
+    const more = this.hasHead ? Math.max(0, spare) : spare;
+    this.hasHead = true;
+    return Math.min(surplus - MAX_CREDIT, this.withheld + more);
   }
 
   /** Tasks that wait behind a generator keep their room until it has ended. So it needs room beyond theirs. */
