@@ -1,5 +1,5 @@
-import { describe, expect, it } from 'vitest';
-import { chores, consume, pass, resultsOf, withFleet } from '../support/fleet/fleet.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { chores, consume, pass, resultsOf, sleep, withFleet } from '../support/fleet/fleet.js';
 
 describe('a host', () => {
   it('does not pass a batch back and forth that has to wait before it begins', () =>
@@ -92,3 +92,56 @@ it.each([
     expect(fleet.executions.length).toBe(begun);
   }),
 );
+
+const slowly = (ms: number) => (result: string) => sleep(ms).then(() => result);
+
+it.each([{ maxAttempts: 1 }, { rerun: 'fail' as const }])(
+  'a generator with %o keeps its worker while a call waits',
+  (once) =>
+    withFleet(async (fleet) => {
+      fleet.host();
+      const run = fleet.run(chores(1, { values: 3 }), { ...once, resultCapacity: 1, processResult: slowly(15_000) });
+      await pass(100);
+      const call = fleet.open().run({ name: 'call' });
+      expect(await resultsOf(run)).toEqual(['0#0', '0#1', '0#2']);
+      expect(await call).toBe('call');
+    }),
+);
+
+describe('a host with another kind of solver', () => {
+  const warnings = () => {
+    const spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => spy.mockRestore());
+    return spy.mock.calls;
+  };
+
+  it('is named, and does not end a run that has other hosts', () =>
+    withFleet(async (fleet) => {
+      const told = warnings();
+      fleet.host({ isBatch: true });
+      fleet.host();
+      expect(await resultsOf(fleet.run(chores(3, { ms: 1_000 })))).toHaveLength(3);
+      expect(`${told}`).toContain('host h0 gets no tasks');
+    }));
+
+  it('ends a run that has no others', () =>
+    withFleet(async (fleet) => {
+      warnings();
+      fleet.host({ isBatch: true });
+      const run = fleet.run(chores(3));
+      await pass(1_000);
+      expect(`${run.ending}`).toContain('window is missing');
+    }));
+});
+
+it('a stream of an open pool limits by bytes the results that wait', () =>
+  withFleet(async (fleet) => {
+    fleet.host();
+    const pool = fleet.open({ queueBytes: 100_000 });
+    const stream = consume(() =>
+      pool.solve(chores(60, { padding: ' '.repeat(10_000) }), { processResult: slowly(500) }),
+    );
+    await pass(400);
+    expect(fleet.executions.length).toBeLessThan(15);
+    expect(await resultsOf(stream)).toHaveLength(60);
+  }));

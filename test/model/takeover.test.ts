@@ -1,3 +1,4 @@
+import { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { fault, StreamStore } from '../../src/testing/nats/stream-store.js';
 import { blackout, chores, pass, passUntil, resultsOf, withFleet } from '../support/fleet/fleet.js';
@@ -77,4 +78,25 @@ it('bounds by bytes what generators give behind the task whose turn it is', () =
     await pass(4_000);
     expect(fleet.nats.storedBytes).toBeLessThan(1_000_000);
     expect(await resultsOf(run)).toHaveLength(601);
+  }));
+
+it('does not take fewer tasks than the run had for its end', () =>
+  withFleet(async (fleet) => {
+    fleet.host();
+    const first = fleet.run(chores(30, { ms: 100 }));
+    await pass(1_000);
+    first.kill();
+    const second = fleet.run(chores(2));
+    await pass(10_000);
+    expect(`${second.ending}`).toContain('took 30 tasks from its scheduler, but this one has fewer');
+  }));
+
+it('misses no hot value of a scheduler function while it connects', () =>
+  withFleet(async (fleet) => {
+    fleet.host();
+    const tasks$ = new Subject<Chore>();
+    const run = fleet.run([], { scheduler: () => tasks$ });
+    tasks$.next({ name: 'early' });
+    tasks$.complete();
+    expect(await resultsOf(run)).toEqual(['early']);
   }));

@@ -21,7 +21,7 @@ export function batchMessage(
   entries: JournalEntries | undefined,
 ): BatchMessage {
   const first = tasks[0] as Task;
-  const maxAttempts = feeds.get(first.feed)?.maxAttempts ?? 1;
+  const { maxAttempts = 1, rerun, order } = feeds.get(first.feed) ?? {};
   const skips = entries?.given?.map((given, at) => given + (frame.skips?.[at] ?? 0));
   // Its last attempt must not be lost because of another task, nor take one with it.
   const needsHost = first.losses >= maxAttempts - 1 && hasLostHost(first);
@@ -34,6 +34,8 @@ export function batchMessage(
     hasKeys: first.key !== NO_KEY,
     names: entries?.names,
     isOnce: entries !== undefined && maxAttempts === 1,
+    // In an ordered stream it may wait for a task that needs this very worker.
+    keepsWorker: (maxAttempts === 1 || rerun === 'fail') && !order,
   };
 }
 

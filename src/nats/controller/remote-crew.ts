@@ -1,6 +1,7 @@
 import { assemblePool } from '../../compose/create-pool.js';
 import type { Broker, Connector } from '../../contract/broker.js';
 import type { PoolStatus } from '../../contract/pool-status.js';
+import type { SolverOffer } from '../../contract/solver.js';
 import type { WorkerId } from '../../contract/task.js';
 import { RearguardError } from '../../errors/error-classes.js';
 import type { PoolEngine } from '../../pool/pool-engine.js';
@@ -17,6 +18,7 @@ import { HostRegistry } from './host-registry.js';
 import type { JournalPort } from './journal-port.js';
 import type { RemoteHost } from './remote-host.js';
 import { RemoteSlots } from './remote-slots.js';
+import { streamBudgets } from './result-budget.js';
 
 /** Signs of life within the shortest time limit. */
 const HEARTBEATS = 6;
@@ -44,12 +46,17 @@ export class RemoteCrew implements PoolCrew {
   private readonly connector: Connector;
   private readonly leader: CrewLeader;
   private readonly slots: RemoteSlots;
+  /** A stored run has a budget of its own. */
+  private readonly limitResults: ReturnType<typeof streamBudgets> | undefined;
   private readonly gate: SharedGate | undefined;
   private readonly disconnect: (done: () => void) => void;
   private readonly shown = new Set<RemoteHost>();
   private readonly broadcasts: unknown[] = [];
   private readonly meter: ThroughputMeter;
   private readonly lastLines = new AttemptLines();
+  /** What the worker file of the first host that fitted calls. */
+  private solverKind: string | undefined;
+  private misfit: { readonly offer: SolverOffer | undefined } | undefined;
   private lostWorkers = 0;
   /** The worker that was lost last. All its slots report it. */
   private lastLost = '';
@@ -66,6 +73,7 @@ export class RemoteCrew implements PoolCrew {
     this.id = connector.uniqueId();
     this.meter = new ThroughputMeter(clock.now(), 1);
     this.engine = assemblePool(options, clock, () => this);
+    this.limitResults = leader.journal ? undefined : streamBudgets(this.engine.stages.dispatcher, options.queueBytes);
     this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now());
     const { shared } = options;
     this.gate =
@@ -108,6 +116,8 @@ export class RemoteCrew implements PoolCrew {
       receive: (...message) => this.receive(...message),
       printed: (message) => this.printed(message),
       changed: (host) => {
+        // By the first sign of life all hosts have answered. If none fits, the options are wrong.
+        if (this.misfit && !this.solverKind) this.engine.offered(this.misfit.offer);
         this.slots.placement.changed(host);
         this.slots.placement.rebalance();
         this.engine.changed();
@@ -214,6 +224,7 @@ export class RemoteCrew implements PoolCrew {
         slots.lost(host, message);
         break;
       default:
+        this.limitResults?.(message, bytes);
         slots.answered(host, this.leader.journal?.answered(message, bytes, position) ?? message);
     }
     host.report();
@@ -233,12 +244,28 @@ export class RemoteCrew implements PoolCrew {
     for (const message of this.broadcasts) host.channel.send({ type: 'broadcast', message });
     host.member = engine.stages.membership.addHost(name);
     host.report();
-    engine.offered(offer);
+    const fits = this.accept(name, offer);
     const admitted = (): void => {
-      if (host.phase === 'serving') this.slots.add(host, details.slots);
+      if (fits && host.phase === 'serving') this.slots.add(host, details.slots);
     };
     if (leader.journal) leader.journal.admit(host.hostId, inherited, admitted);
     else admitted();
+  }
+
+  /** Learns the solvers of a host. Returns false if it has another kind of worker file than the pool. */
+  private accept(name: string, offer: SolverOffer | undefined): boolean {
+    const kind = offer === 'batch' ? 'exposeBatchSolver' : offer ? 'exposeSolvers' : 'exposeSolver';
+    const fits = (offer === 'batch') === (this.options.window !== undefined) && kind === (this.solverKind ?? kind);
+    if (fits) {
+      this.solverKind = kind;
+      this.engine.offered(offer);
+    } else {
+      this.misfit = { offer };
+      this.engine.stages.warn(
+        `host ${name} gets no tasks of the pool ${this.options.name}: its worker file calls ${kind}, which does not fit the other hosts or the option window`,
+      );
+    }
+    return fits;
   }
 
   private ended(host: RemoteHost, reason: string | undefined): void {

@@ -10,13 +10,13 @@ import type { SinkEvents } from '../../results/result-sink.js';
 import type { MakeSink } from '../../results/stream-journal.js';
 import type { JournalPort } from '../controller/journal-port.js';
 import { RemoteCrew } from '../controller/remote-crew.js';
+import { ResultBudget } from '../controller/result-budget.js';
 import { ConnectionError, ReplacedError, RunDeletedError } from '../nats-errors.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import { INHERITED } from '../protocol/messages.js';
 import { endRun } from './end-run.js';
 import { type Lead, LeaderElection } from './leader-election.js';
 import { ReceiptSink } from './receipt-sink.js';
-import { ResultBudget } from './result-budget.js';
 import { ResumingSource } from './resuming-source.js';
 import { RunJournal } from './run-journal.js';
 import { RunLeader } from './run-leader.js';
@@ -110,7 +110,7 @@ export class DurableRun {
         const source = new ResumingSource({ open: request.open, sink, patience, canSeek, isOrdered });
         this.intake = { source, sink };
         // It may be hot, and must miss nothing while the controller connects.
-        if (typeof scheduler !== 'function') source.openAt(0);
+        if (!canSeek) source.openAt(0);
         return source;
       },
       adopt: (task) => journal.adopt(task),

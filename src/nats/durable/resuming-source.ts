@@ -1,6 +1,7 @@
 import { ArrayQueue } from '../../collections/array-queue.js';
 import type { MemberState } from '../../contract/quorum.js';
 import type { OpenSource, Restored, Source, SourceSink, SourceStartOptions } from '../../contract/source.js';
+import { SourceError } from '../../errors/error-classes.js';
 import type { TaskName } from '../protocol/messages.js';
 import type { RunLedger } from './run-ledger.js';
 
@@ -77,7 +78,7 @@ export class ResumingSource implements Source {
     Object.assign(this, { inner: undefined, number, asked: 0 });
     const intake: SourceSink<unknown> = {
       next: (tasks) => ifCurrent(() => this.received(tasks)),
-      end: () => endWith(() => sink.end()),
+      end: () => endWith(() => this.end()),
       fail: (error) => endWith(() => sink.fail(error)),
     };
     const inner = open(intake, patience, number);
@@ -158,6 +159,14 @@ export class ResumingSource implements Source {
     if (this.isClosed) return;
     this.close();
     tell();
+  }
+
+  private end(): void {
+    const { sink } = this.config;
+    const pulled = this.past?.ledger.pulled ?? 0;
+    if (this.number >= pulled) return sink.end();
+    const why = `an earlier controller of this run took ${pulled} tasks from its scheduler, but this one has fewer`;
+    sink.fail(new SourceError(`${why}. For other tasks, give the option run another name`));
   }
 
   private get hasBacklog(): boolean {

@@ -5,12 +5,12 @@ import type { Task } from '../../contract/task.js';
 import { decodeFailure, encodeFailure } from '../../journal/failure-codec.js';
 import { eta } from '../../pool/status/throughput.js';
 import type { JournalEntries } from '../controller/journal-port.js';
+import type { ResultBudget } from '../controller/result-budget.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import { type Answer, itemAt, type TaskName } from '../protocol/messages.js';
 import { familyOf, type Inheritance, noteBegun } from './inherited-answers.js';
 import { type Pin, Pins } from './pins.js';
 import type { ReceiptEvents } from './receipt-sink.js';
-import type { ResultBudget } from './result-budget.js';
 import { RunLedger, type TakenCounts } from './run-ledger.js';
 
 export interface RunJournalConfig {

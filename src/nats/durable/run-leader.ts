@@ -1,11 +1,11 @@
 import type { StreamInfo } from '../../contract/broker.js';
 import type { HostRegistry } from '../controller/host-registry.js';
 import type { RemoteCrew } from '../controller/remote-crew.js';
+import type { ResultBudget } from '../controller/result-budget.js';
 import { packetListener, readPacket } from '../protocol/packet.js';
 import { standbys } from '../protocol/subjects.js';
 import type { Lead } from './leader-election.js';
 import { LeaderLease } from './leader-lease.js';
-import type { ResultBudget } from './result-budget.js';
 import type { ResumingSource } from './resuming-source.js';
 import type { RunJournal } from './run-journal.js';
 import type { RunStore } from './run-store.js';

@@ -276,8 +276,10 @@ export class HostSession implements Tenant {
     const { crew } = this.host;
     const { ackWait, grace } = this.terms;
     const { scheduler } = crew.relay;
-    const isNeeded = scheduler.isContended || this.state === 'leaving' || this.silentMs > ackWait;
+    const isWanted = scheduler.isContended || this.state === 'leaving';
     for (const slot of [...this.active]) {
+      const mayKeep = [...slot.started].some(({ message }) => message.keepsWorker);
+      const isNeeded = this.silentMs > ackWait || (isWanted && !mayKeep);
       const stalledMs = crew.clock.now() - stalledSince(slot);
       if (slot.id === INHERITED ? stalledMs >= 0 : isNeeded && stalledMs >= ackWait)
         crew.relay.evict(slot, 'nobody takes its results', grace);

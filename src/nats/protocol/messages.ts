@@ -86,6 +86,8 @@ export interface BatchMessage {
   readonly names: TaskNames | undefined;
   /** The tasks may be begun only once, so the host stores that it has them before it begins. */
   readonly isOnce: boolean;
+  /** A task keeps its worker while it waits for credit, even if others need it. */
+  readonly keepsWorker: boolean;
 }
 
 /** From a controller to a host, in a channel: once, and in order. */

@@ -1,5 +1,9 @@
+import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import { taskOf } from '../../dispatch/plan/model/leases.js';
 import type { Feed } from '../../dispatch/plan/model/plan-state.js';
 import { MAX_CREDIT } from '../../dispatch/plan/model/result-room.js';
+import { DEFAULT_BYTES } from '../../pool/byte-limit.js';
+import type { Answer } from '../protocol/messages.js';
 
 /** Weight of a smaller result in the estimate. A larger one counts at once. */
 const WEIGHT = 0.1;
@@ -68,4 +72,39 @@ export class ResultBudget {
     const needed = feed.inFlight + feed.outstandingResultCredit - arrivingParts + 1;
     return arrivingParts > 0 ? needed : Math.min(needed, this.config.resultCapacity - this.withheld);
   }
+}
+
+/**
+ * Keeps a budget for each stream of a pool that stores nothing, and returns what takes the size of an answer. Ordered
+ * streams have none: results from a journal may wait in them, and use up the room that a budget leaves.
+ */
+export function streamBudgets(
+  dispatcher: Dispatcher,
+  queueBytes: number = DEFAULT_BYTES,
+): (answer: Answer, bytes: number) => void {
+  const budgets = new WeakMap<Feed, ResultBudget>();
+  const measured = (slot: number, lease: number, ...size: Parameters<ResultBudget['measured']>): void => {
+    const { state } = dispatcher;
+    const task = taskOf(state.workers.get(slot), lease);
+    const feed = task && state.feeds.get(task.feed);
+    if (!feed || feed.window === 0 || feed.order) return;
+    const budget =
+      budgets.get(feed) ??
+      new ResultBudget({
+        resultCapacity: feed.resultCapacity,
+        queueBytes,
+        isOrdered: false,
+        slots: () => state.addedSlots,
+        feed: () => feed,
+        consumed: (count) => dispatcher.apply({ type: 'consumed', feed: feed.id, count }),
+      });
+    budgets.set(feed, budget);
+    budget.measured(...size);
+  };
+  return (answer, bytes) => {
+    const frame = answer.type === 'frame' ? answer.frame : undefined;
+    if (frame?.type === 'outcomes') measured(answer.slot, frame.leases as number, bytes, frame.values.length, false);
+    if (frame?.type === 'parts')
+      for (const [lease, , values] of frame.runs) measured(answer.slot, lease, bytes, values.length || 1, true);
+  };
 }
