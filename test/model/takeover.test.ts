@@ -1,7 +1,7 @@
 import { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { fault, StreamStore } from '../../src/testing/nats/stream-store.js';
-import { blackout, chores, pass, passUntil, resultsOf, withFleet } from '../support/fleet/fleet.js';
+import { blackout, type Chore, chores, pass, passUntil, resultsOf, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 
 describe('the next controller of a run', () => {
