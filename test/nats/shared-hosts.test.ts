@@ -28,7 +28,8 @@ it('the web servers of the guide share hosts, keys and ids', async () => {
   const equal = [await ask(1, 'tenant=a&pages=2'), await ask(0, 'tenant=a&pages=2')];
   for (const server of [1, 0, 1]) await plain(server);
   await endless?.cancel();
-  const [first, second] = await Promise.all(equal.map((response) => response.text()));
+  // Either server may claim the id first.
+  const [first, second] = (await Promise.all(equal.map((response) => response.text()))).sort();
   expect([first, second]).toEqual([`page 1\npage 2\n${second}`, expect.stringMatching(/^report /)]);
 
   const exits = [...servers, host].map((child) => child.kill() && once(child, 'exit'));

@@ -15,8 +15,10 @@ import { Takeover } from './takeover.js';
 /** What the consumer has taken is stored after this time. After a crash it may get the results of this time again. */
 const CHECKPOINT_MS = 50;
 const RENEWALS_PER_LEASE = 4;
-/** Taken results are deleted from this size on, and else with the next renewal. */
-const PURGE_BYTES = 8 * 2 ** 20;
+/** Taken results are deleted from this size on: frequent purges slow a busy stream down. */
+const PURGE_BYTES = 64 * 2 ** 20;
+/** If less than this came between two renewals, they are deleted then. */
+const QUIET_BYTES = 8 * 2 ** 20;
 
 export interface RunLeaderConfig {
   readonly store: RunStore;
@@ -41,6 +43,7 @@ export class RunLeader {
   private unread: (readonly [number, Uint8Array])[] = [];
   private read = 0;
   private bytesSincePurge = 0;
+  private bytesSinceTick = 0;
   private purgedBefore = 1;
   private isPurgeDue = false;
   private isWriting = false;
@@ -121,6 +124,7 @@ export class RunLeader {
     if (hasCaughtUp) this.takeover?.caughtUp();
     if (!this.lease.isStorageFull) this.fullMs = 0;
     this.bytesSincePurge += bytes.length;
+    this.bytesSinceTick += bytes.length;
     this.isPurgeDue ||= this.bytesSincePurge >= Math.min(PURGE_BYTES, maxBytes / 4);
     if (this.bytesSincePurge >= maxBytes / 4) this.checkpoint();
   }
@@ -164,7 +168,8 @@ export class RunLeader {
   private tick(ms: number): void {
     const { store, crew } = this.config;
     if (this.lastNews) return;
-    this.isPurgeDue = true;
+    this.isPurgeDue ||= this.bytesSinceTick < QUIET_BYTES;
+    this.bytesSinceTick = 0;
     this.checkpoint();
     if (!this.found || !store.broker.isConnected) return;
     if (this.lease.isCertain) this.takeover?.waited(ms, (hostId) => this.registry?.hosts.has(hostId) ?? false);
