@@ -3,8 +3,8 @@ import type { HostStatus } from '../nats/host/host-types.js';
 import { about, count, duration, number, perSecond } from '../terminal/format-numbers.js';
 import { isPresent } from '../terminal/progress-lines.js';
 import { type BoardHistory, MOST_SAMPLES } from './board-history.js';
-import { type Content, Html, html } from './html.js';
 import { SCRIPT, STYLE } from './page-assets.js';
+import { type Content, Html, html } from './safe-html.js';
 import { type AnyStatus, isOfHost, lagOf, oldestMsOf } from './status-figures.js';
 
 const MOST_ROWS = 100;

@@ -9,7 +9,7 @@ import type { OutcomesByName, StoredOutcome } from './stored-outcomes.js';
 import type { TaskNames } from './task-names.js';
 
 /** A scheduler is opened anew, instead of passing over its tasks, if so many in a row are done. */
-const LONG_ROW = 1000;
+export const LONG_ROW = 1000;
 
 /** What the source needs of the run that it belongs to. */
 export interface SourceRun {

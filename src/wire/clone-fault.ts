@@ -58,3 +58,5 @@ export function members(value: object): [step: string, member: unknown][] {
 }
 
 const listStep = (key: string): string => (/^\d+$/.test(key) ? `[${key}]` : propertyStep(key));
+
+export const cannotClone = (message: string): DOMException => new DOMException(message, 'DataCloneError');

@@ -21,7 +21,7 @@ export class RemoteSlots {
   private readonly dispatcher: Dispatcher;
   private readonly journal: JournalPort | undefined;
   private readonly now: () => number;
-  /** Number of unanswered tasks of each slot that has any. */
+  /** Number of unanswered tasks of each slot. */
   private readonly inHand = new Map<WorkerId, number>();
   /** Slots whose task is to have the host for itself, and has not begun. */
   private readonly awaitingHost = new Set<WorkerId>();
@@ -188,7 +188,7 @@ export class RemoteSlots {
     const entries = this.journal?.leasing(tasks);
     if (entries?.waitMs) {
       const leases = tasks.map((_, at) => frame.first + at);
-      return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries?.waitMs });
+      return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries.waitMs });
     }
     const message = batchMessage(state, slot, frame, tasks, entries);
     host.channel.send(message);

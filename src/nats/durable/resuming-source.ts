@@ -2,11 +2,9 @@ import { ArrayQueue } from '../../collections/array-queue.js';
 import type { MemberState } from '../../contract/quorum.js';
 import type { OpenSource, Restored, Source, SourceSink, SourceStartOptions } from '../../contract/source.js';
 import { SourceError } from '../../errors/error-classes.js';
+import { LONG_ROW } from '../../journal/journal-source.js';
 import type { TaskName } from '../protocol/messages.js';
 import type { RunLedger } from './run-ledger.js';
-
-/** A scheduler is opened anew, instead of passing over its tasks, if so many in a row are done. */
-const LONG_ROW = 1000;
 
 /** What a source needs to go on where other controllers have stopped. */
 export interface Resumption {

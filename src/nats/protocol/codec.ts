@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { Deserializer, Serializer } from 'node:v8';
-import { describeClass } from '../../wire/clone-fault.js';
+import { cannotClone, describeClass } from '../../wire/clone-fault.js';
 import { copyOf, joined, type Parts, PartsCursor } from './byte-parts.js';
 
 /** The position in this list stands for the class in a message. */
@@ -26,8 +26,6 @@ const LARGE_BYTES = 16_384;
 const PREFIX = new Uint8Array(4);
 
 const CANNOT_SHARE = 'memory cannot be shared with another machine: give a copy';
-
-const cannotClone = (message: string): DOMException => new DOMException(message, 'DataCloneError');
 
 /** Writes only the bytes that a view shows, not the whole buffer behind it. */
 class Writer extends Serializer {

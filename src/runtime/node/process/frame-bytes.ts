@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import process from 'node:process';
 import { Deserializer, deserialize, Serializer, serialize } from 'node:v8';
-import { describeClass } from '../../../wire/clone-fault.js';
+import { cannotClone, describeClass } from '../../../wire/clone-fault.js';
 import { valuesIn } from '../../../wire/frame-codec.js';
 import { readPlainFrame, writePlainFrame } from '../../../wire/plain-frames.js';
 import type { MessageFile } from './message-file.js';
@@ -16,8 +16,6 @@ const IN_FILE = 2;
 const isBun = process.versions.bun !== undefined;
 
 const CANNOT_SHARE = 'a worker process cannot share memory with its pool: give a copy';
-
-const cannotClone = (message: string): DOMException => new DOMException(message, 'DataCloneError');
 
 /** Writes any value that can be cloned. V8 refuses what Node can only hand over between threads, such as a key or a port. */
 class CloneSerializer extends Serializer {
