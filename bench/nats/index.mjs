@@ -40,13 +40,15 @@ export async function nats(args) {
   }
   const { facts, rows, only, json } = chosen;
   const figures = [];
-  for (const { name: row, measure, other } of rows) {
+  for (const { name: row, measure, measureAll, other } of rows) {
+    const names = [other, 'rearguard'].filter((name) => only.includes(name));
+    const engines = await Promise.all(names.map(async (name) => ({ name, ...(await ENGINES[name](facts)) })));
     for (let run = 1; run <= facts.runs; run++) {
+      note(`${row}, run ${run} of ${facts.runs}`);
+      const values = await measureAll?.(engines, facts);
       // The engines take turns, so that a machine that slows down affects both.
-      for (const engine of [other, 'rearguard'].filter((name) => only.includes(name))) {
-        note(`${engine}: ${row}, run ${run} of ${facts.runs}`);
-        figures.push({ engine, row, value: await measure(await ENGINES[engine](facts), facts, engine) });
-      }
+      for (const [at, engine] of engines.entries())
+        figures.push({ engine: engine.name, row, value: values?.[at] ?? (await measure(engine, facts)) });
     }
   }
   note('');

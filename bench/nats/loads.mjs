@@ -8,6 +8,7 @@ import { median } from '../speed/statistics.mjs';
 import { begun, now } from './ledger.mjs';
 
 const HOSTS = 2;
+const DEFAULTS = { hosts: HOSTS, slots: 1, ackWaitMs: 30_000 };
 const WARM_UP_BYTES = 64_000;
 const WAITING_SLOTS = 8;
 const DYING_SLOTS = 4;
@@ -17,7 +18,7 @@ function* tasks(count, ms) {
 }
 
 async function session(engine, settings, use) {
-  const open = await engine.open({ hosts: HOSTS, slots: 1, ackWaitMs: 30_000, ...settings });
+  const open = await engine.open({ ...DEFAULTS, ...settings });
   try {
     return await use(open);
   } finally {
@@ -107,20 +108,40 @@ function echo(open, time, bytes) {
   return rate(open, time, () => new Uint8Array(content), weigh);
 }
 
-/** Measures the median time of a call, one at a time, on one host. `way` is the method of the engine that makes it. */
-export const latency = (engine, { forMs }, way) =>
-  session(engine, { hosts: 1 }, async (open) => {
-    const call = await open[way]();
-    await call({ n: 0, ms: 0 });
-    const times = [];
-    // V8 needs thousands of calls to compile their path.
-    const from = now() + 3 * forMs;
-    for (let n = 1, at = now(); at < from + forMs / 2; at = now()) {
-      await call({ n: n++, ms: 0 });
-      if (at > from) times.push(now() - at);
+/** Makes calls one at a time for `ms`, and returns the time of each. */
+async function timeCalls(call, ms) {
+  const times = [];
+  for (let at = now(), end = at + ms; at < end; at = now()) {
+    await call({ n: times.length, ms: 0 });
+    times.push(now() - at);
+  }
+  return times;
+}
+
+const TURNS = 50;
+
+/**
+ * Measures the median time of a call on one host, for each pair of an engine and its method that makes the call.
+ * They take short turns: from one second to the next, a virtual machine varies more than they differ.
+ */
+export async function latencies(ways, { forMs }) {
+  const opened = [];
+  try {
+    const calls = [];
+    for (const [engine, way] of ways) {
+      opened.push(await engine.open({ ...DEFAULTS, hosts: 1 }));
+      calls.push(await opened.at(-1)[way]());
+      // V8 needs thousands of calls to compile their path.
+      await timeCalls(calls.at(-1), 3 * forMs);
     }
-    return median(times);
-  });
+    const times = calls.map(() => []);
+    for (let turn = 0; turn < TURNS; turn++)
+      for (const [at, call] of calls.entries()) times[at].push(await timeCalls(call, forMs / 10));
+    return times.map((turns) => median(turns.flat()));
+  } finally {
+    for (const open of opened) await open.close();
+  }
+}
 
 /** Gives one host run after run. Measures medians in ms: `first` from the start to the result, `free` from there until the run is over and the host waits. */
 export const turnaround = (engine) =>

@@ -1,5 +1,6 @@
 // What is measured, beside whom, and the targets. A load returns one figure, or several by name: then a line names its `part`.
-import { latency, payload, redelivery, takeover, tiny, turnaround, twentyMs } from './loads.mjs';
+// `measure` takes one engine. `measureAll` takes all of a row, and returns a list.
+import { latencies, payload, redelivery, takeover, tiny, turnaround, twentyMs } from './loads.mjs';
 
 const digits =
   (count, unit = '') =>
@@ -19,9 +20,12 @@ const payloadRow = (size, bytes, times, more = []) => ({
   lines: [{ what: `tasks and results of ${size}`, shown: digits(1, ' MB/s'), target: atLeastTimes(times) }],
 });
 
-async function calls(engine, settings, name) {
-  const request = await latency(engine, settings, 'request');
-  return { request, publishes: name === 'bare' ? await latency(engine, settings, 'twoPublishes') : request };
+/** Only the bare client has two publishes. */
+async function calls(engines, settings) {
+  const bare = engines.find(({ name }) => name === 'bare');
+  const ways = engines.map((engine) => [engine, 'request']);
+  const times = await latencies(bare ? [...ways, [bare, 'twoPublishes']] : ways, settings);
+  return engines.map((engine, at) => ({ request: times[at], publishes: engine === bare ? times.at(-1) : times[at] }));
 }
 
 export const rowsFor = ({ ackWaitMs }) => [
@@ -64,7 +68,7 @@ export const rowsFor = ({ ackWaitMs }) => [
   {
     name: 'run',
     others: ['bare'],
-    measure: calls,
+    measureAll: calls,
     lines: [
       { what: 'run p50, beside a request and its answer', part: 'request', shown: fineMs, target: atMostTimes(1.3) },
       { what: 'run p50, beside two JetStream publishes', part: 'publishes', shown: fineMs, target: atMostTimes(1.3) },
@@ -73,7 +77,11 @@ export const rowsFor = ({ ackWaitMs }) => [
   {
     name: 'idle',
     others: ['before'],
-    measure: (engine, settings) => latency(engine, settings, 'stored'),
+    measureAll: (engines, settings) =>
+      latencies(
+        engines.map((engine) => [engine, 'stored']),
+        settings,
+      ),
     lines: [{ what: 'one task of natsPool to an idle host, p50', shown: fineMs }],
   },
   {

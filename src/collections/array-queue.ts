@@ -16,6 +16,15 @@ export class ArrayQueue<V> {
     return this.values[this.head];
   }
 
+  /** Returns the value that has `index` others before it. */
+  at(index: number): V | undefined {
+    return this.values[this.head + index];
+  }
+
+  set(index: number, value: V): void {
+    this.values[this.head + index] = value;
+  }
+
   push(value: V): void {
     this.values.push(value);
   }
@@ -33,7 +42,7 @@ export class ArrayQueue<V> {
   takeUpTo(count: number): V[] {
     const end = Math.min(this.head + count, this.values.length);
     const taken = this.values.slice(this.head, end) as V[];
-    this.values.fill(undefined, this.head, end);
+    if (end < this.values.length) this.values.fill(undefined, this.head, end);
     this.moveTo(end);
     return taken;
   }

@@ -5,6 +5,7 @@
  */
 export function emptyArray<V>(): V[] {
   const values: (V | undefined)[] = [undefined];
-  values.length = 0;
+  // To set the length would call the runtime.
+  values.pop();
   return values as V[];
 }

@@ -45,7 +45,7 @@ export class TaskList {
     const end = Math.min(this.head + count, this.tasks.length);
     const taken = this.tasks.slice(this.head, end) as Task[];
     // Release the taken tasks: they may be large.
-    this.tasks.fill(undefined, this.head, end);
+    if (end < this.tasks.length) this.tasks.fill(undefined, this.head, end);
     this.moveTo(end);
     return taken;
   }

@@ -69,8 +69,9 @@ class Walk {
     }
     if (Array.isArray(value)) return this.list(value, depth);
     if (ArrayBuffer.isView(value)) return undefined;
-    if (isPlain(value)) return this.fields(value, depth) ?? checkSymbolKeys(value);
-    return this.special(value, tagOf(value), depth);
+    if (!isPlain(value)) return this.special(value, tagOf(value), depth);
+    const keys = Object.keys(value);
+    return keys.length > 0 ? this.fields(value, keys, depth) : checkSymbolKeys(value);
   }
 
   private list(list: readonly unknown[], depth: number): CloneFault | undefined {
@@ -87,8 +88,8 @@ class Walk {
     return undefined;
   }
 
-  private fields(value: object, depth: number): CloneFault | undefined {
-    for (const key of Object.keys(value)) {
+  private fields(value: object, keys: readonly string[], depth: number): CloneFault | undefined {
+    for (const key of keys) {
       if (this.remaining-- <= 0) return undefined;
       const member = ownValue(value, key);
       const fault = isObject(member) ? this.look(member, depth + 1) : undefined;
@@ -101,7 +102,7 @@ class Walk {
     if (tag === 'String') return undefined;
     if (tag === 'Error') return this.error(value as Error, depth);
     const keys = Object.keys(value);
-    if (!CLONEABLE.includes(tag)) return keys.length > 0 ? this.fields(value, depth) : checkOpaque(value, tag);
+    if (!CLONEABLE.includes(tag)) return keys.length > 0 ? this.fields(value, keys, depth) : checkOpaque(value, tag);
     if (keys.length > 0) return faultOf(`is ${describeClass(value)} that arrives without its property ${show(keys)}`);
     if (tag === 'Map') return this.map(value as Map<unknown, unknown>, depth);
     return tag === 'Set' ? this.set(value as Set<unknown>, depth) : undefined;
@@ -148,7 +149,6 @@ class Walk {
 const show = (names: readonly unknown[]): string => names.map((name) => JSON.stringify(String(name))).join(', ');
 
 function checkSymbolKeys(value: object): CloneFault | undefined {
-  if (Object.keys(value).length > 0) return undefined;
   const isKept = (key: symbol): boolean => !Object.prototype.propertyIsEnumerable.call(value, key);
   return Object.getOwnPropertySymbols(value).every(isKept)
     ? undefined

@@ -108,7 +108,7 @@ export interface OutcomesFrame {
   /** Whether the worker has answered all its tasks and is now idle. A worker that has nothing left to answer becomes idle without a frame. */
   readonly idle: boolean;
   /** Set by the link, not by the worker: these leases are a window that has failed as a whole. `values` says nothing. */
-  readonly isFailedWindow?: true;
+  readonly isFailedWindow?: true | undefined;
 }
 
 /** What a worker answers to a window: the results, and the positions of errors if there are any. */

@@ -10,11 +10,11 @@ const MIN_BYTES = 2 ** 17;
  */
 export function messageFreer(): (bytes: Uint8Array) => void {
   let nowhere: MessagePort | undefined;
-  return ({ buffer, byteOffset, length }) => {
-    if (byteOffset > 0 || length < Math.max(MIN_BYTES, Buffer.poolSize)) return;
+  return (bytes) => {
+    if (bytes.length < MIN_BYTES || bytes.length < Buffer.poolSize || bytes.byteOffset > 0) return;
     nowhere ??= closedPort();
     // The client copies what was published in a microtask, which comes before this one.
-    queueMicrotask(() => nowhere?.postMessage(undefined, [buffer as ArrayBuffer]));
+    queueMicrotask(() => nowhere?.postMessage(undefined, [bytes.buffer as ArrayBuffer]));
   };
 }
 

@@ -1,3 +1,4 @@
+import { SmallSet } from '../../collections/small-set.js';
 import type { HostDetails } from '../../contract/pool-status.js';
 import type { MemberState } from '../../contract/quorum.js';
 import type { WorkerId } from '../../contract/task.js';
@@ -25,8 +26,8 @@ export class RemoteHost {
   isStorageFull = false;
   /** Slots that other controllers leave to this one. */
   room: number = Number.POSITIVE_INFINITY;
-  readonly idle: Set<WorkerId> = new Set();
-  readonly busy: Set<WorkerId> = new Set();
+  readonly idle: SmallSet<WorkerId> = new SmallSet();
+  readonly busy: SmallSet<WorkerId> = new SmallSet();
   /** False after it was asked for tasks that wait, until there may be new ones. */
   mayYield = false;
   tasks = 0;

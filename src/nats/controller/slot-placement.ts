@@ -1,3 +1,4 @@
+import { SmallSet } from '../../collections/small-set.js';
 import type { WorkerId } from '../../contract/task.js';
 import type { RemoteHost } from './remote-host.js';
 
@@ -7,9 +8,9 @@ import type { RemoteHost } from './remote-host.js';
  */
 export class SlotPlacement {
   private readonly hostOfSlot = new Map<WorkerId, RemoteHost>();
-  private readonly withRoom = new Set<RemoteHost>();
+  private readonly withRoom = new SmallSet<RemoteHost>();
   /** Hosts on which tasks of this controller may wait. */
-  private readonly crowded = new Set<RemoteHost>();
+  private readonly crowded = new SmallSet<RemoteHost>();
   private nextSlot = 1;
 
   hostOf(slot: WorkerId): RemoteHost | undefined {
@@ -35,7 +36,7 @@ export class SlotPlacement {
     const host = this.hostOfSlot.get(slot);
     const better = host?.idle.has(slot) && !host.hasRoom && host.phase === 'serving' && this.alternativeTo(host);
     if (!host || !better) return host;
-    const other = better.idle.values().next().value as WorkerId;
+    const other = better.idle.first as WorkerId;
     this.put(slot, better);
     this.put(other, host);
     return better;

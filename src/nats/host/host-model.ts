@@ -1,3 +1,4 @@
+import { SmallSet } from '../../collections/small-set.js';
 import type { LeaseId, WorkerId } from '../../contract/task.js';
 import type { Abandonment } from '../../dispatch/plan/model/worker-ledger.js';
 import type { BatchMessage, TaskName, Terms, UpMessage } from '../protocol/messages.js';
@@ -6,9 +7,9 @@ import type { BatchMessage, TaskName, Terms, UpMessage } from '../protocol/messa
 export interface Tenant {
   readonly terms: Terms;
   /** Its slots that have tasks. */
-  readonly active: Set<Slot>;
+  readonly active: SmallSet<Slot>;
   /** Those of them that wait for a worker, the oldest first. */
-  readonly waiting: Set<Slot>;
+  readonly waiting: SmallSet<Slot>;
   /** How long its slots have had workers. Only differences between tenants matter. */
   chargedMs: number;
   /** Throws, and sends nothing, if the message cannot travel. */
@@ -25,7 +26,7 @@ export interface Slot {
   tenant: Tenant;
   /** Batches that no worker has yet. */
   readonly queued: Batch[];
-  readonly started: Set<Batch>;
+  readonly started: SmallSet<Batch>;
   worker: HostWorker | undefined;
   lastWorker: WorkerId | undefined;
   boundAt: number;
@@ -64,7 +65,7 @@ export interface HostWorker {
   readonly id: WorkerId;
   /** In the order of their leases. */
   readonly batches: Batch[];
-  readonly slots: Set<Slot>;
+  readonly slots: SmallSet<Slot>;
   nextLease: LeaseId;
   lastAnswerAt: number;
   /** See `recycle.afterTasks`. */
@@ -76,7 +77,7 @@ export interface HostWorker {
 export const newHostWorker = (id: WorkerId, remainingTasks: number = Number.POSITIVE_INFINITY): HostWorker => ({
   id,
   batches: [],
-  slots: new Set(),
+  slots: new SmallSet(),
   nextLease: 0,
   lastAnswerAt: 0,
   remainingTasks,
@@ -88,7 +89,7 @@ export const newSlot = (id: WorkerId, tenant: Tenant): Slot => ({
   id,
   tenant,
   queued: [],
-  started: new Set(),
+  started: new SmallSet(),
   worker: undefined,
   lastWorker: undefined,
   boundAt: 0,

@@ -1,4 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
+import { SmallSet } from '../../collections/small-set.js';
 import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js';
 import type { HostDetails } from '../../contract/pool-status.js';
 import type { WorkerId } from '../../contract/task.js';
@@ -55,8 +56,8 @@ export class HostSession implements Tenant {
   readonly id: string;
   readonly terms: Terms;
   readonly channel: Channel<UpMessage, DownMessage>;
-  readonly active: Set<Slot> = new Set();
-  readonly waiting: Set<Slot> = new Set();
+  readonly active: SmallSet<Slot> = new SmallSet();
+  readonly waiting: SmallSet<Slot> = new SmallSet();
   /** Set if the controller has asked for lines. */
   readonly logs: LogForwarder | undefined;
   chargedMs = 0;

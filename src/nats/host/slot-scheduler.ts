@@ -1,3 +1,4 @@
+import { SmallSet } from '../../collections/small-set.js';
 import type { WorkerId } from '../../contract/task.js';
 import type { Batch, HostWorker, Slot, Tenant } from './host-model.js';
 
@@ -23,9 +24,9 @@ export interface SlotSchedulerConfig {
 export class SlotScheduler {
   readonly workers: Map<WorkerId, HostWorker> = new Map();
   /** Slots that have tasks. */
-  readonly active: Set<Slot> = new Set();
+  readonly active: SmallSet<Slot> = new SmallSet();
   /** Tenants with slots that wait. */
-  private readonly contenders = new Set<Tenant>();
+  private readonly contenders = new SmallSet<Tenant>();
   private readonly config: SlotSchedulerConfig;
   /** Tenants that have given up a worker while slots waited, and when. Their next tasks may be on the way. */
   private readonly expected = new Map<Tenant, number>();
@@ -72,7 +73,7 @@ export class SlotScheduler {
   assign(): void {
     while (this.isContended && !this.exclusive && this.bound < this.config.slots) {
       const tenant = this.nextTenant();
-      const slot = tenant.waiting.values().next().value as Slot;
+      const slot = tenant.waiting.first as Slot;
       const batch = slot.queued[0] as Batch;
       const { alone } = batch.message;
       const worker = alone === 'host' && this.bound > 0 ? undefined : this.workerFor(slot, alone !== undefined);
@@ -139,9 +140,9 @@ export class SlotScheduler {
   }
 
   private nextTenant(): Tenant {
-    let best: Tenant | undefined;
-    for (const each of this.contenders) if (!best || comesBefore(each, best)) best = each;
-    return best as Tenant;
+    let best = this.contenders.first as Tenant;
+    if (this.contenders.size > 1) for (const each of this.contenders) if (comesBefore(each, best)) best = each;
+    return best;
   }
 
   /** Returns the least loaded worker with room. The one that the slot had before wins a tie, for the sake of `affinity`. */
@@ -165,7 +166,7 @@ const comesBefore = (a: Tenant, b: Tenant): boolean => (running(a) - running(b) 
 const takesTasks = ({ isRetiring, remainingTasks, batches }: HostWorker): boolean =>
   !isRetiring && remainingTasks > 0 && !batches[0]?.message.alone;
 
-function include<V>(set: Set<V>, value: V, isIn: boolean): void {
+function include<V extends object>(set: SmallSet<V>, value: V, isIn: boolean): void {
   if (isIn) set.add(value);
   else set.delete(value);
 }

@@ -235,7 +235,7 @@ export class TaskRelay {
 
   private settle({ batch, position, count }: Span): void {
     const { slot } = batch;
-    batch.settled.fill(1, position, position + count);
+    for (let at = position; at < position + count; at++) batch.settled[at] = 1;
     batch.open -= count;
     if (batch.open > 0) return;
     this.remove(batch);
@@ -247,7 +247,8 @@ export class TaskRelay {
   private remove(batch: Batch): void {
     const { slot, inherited: names } = batch;
     const list = slot.started.delete(batch) ? (slot.worker as HostWorker).batches : slot.queued;
-    list.splice(list.indexOf(batch), 1);
+    if (list[0] === batch) list.shift();
+    else list.splice(list.indexOf(batch), 1);
     if (names)
       slot.tenant.send({
         type: 'released',

@@ -5,6 +5,10 @@ export type Parts = readonly Uint8Array[];
 
 export const sizeOf = (parts: Parts): number => parts.reduce((sum, part) => sum + part.length, 0);
 
+/** Shows the same memory as a `Buffer`. */
+export const bufferOf = (bytes: Uint8Array): Buffer =>
+  bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+
 /** Reads parts from their start to their end. */
 export class PartsCursor {
   private readonly parts: Parts;

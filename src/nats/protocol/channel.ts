@@ -1,7 +1,7 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js';
 import { type Parts, piecesOf, sizeOf } from './byte-parts.js';
-import { readMessage, writeMessage } from './message-codec.js';
+import { MessageCodec } from './message-codec.js';
 import { LENGTH_BYTES, MAX_HEADER_BYTES, type Packet, Reassembler, writePacket } from './packet.js';
 import { appendTo, SendWindow, WINDOW_BYTES } from './send-window.js';
 import { Timers } from './timers.js';
@@ -36,6 +36,7 @@ export class Channel<Out, In> {
   private readonly config: ChannelConfig<In>;
   private readonly window = new SendWindow((packet) => this.config.broker.free?.(packet));
   private readonly reassembler = new Reassembler();
+  private readonly codec = new MessageCodec();
   private readonly timers: Timers;
   private readonly bodyBytes: number;
   private outbox: Uint8Array[] = [];
@@ -88,7 +89,7 @@ export class Channel<Out, In> {
   /** Throws, and sends nothing, if the message cannot be cloned or is too large. */
   send(message: Out): void {
     if (this.isClosed) return;
-    const parts = writeMessage(message);
+    const parts = this.codec.write(message);
     const bytes = sizeOf(parts);
     if (bytes > MAX_MESSAGE_BYTES) {
       const size = `${Math.ceil(bytes / MIB)} MiB are more than the ${MAX_MESSAGE_BYTES / MIB} MiB`;
@@ -102,7 +103,7 @@ export class Channel<Out, In> {
       for (const [index, piece] of pieces.entries()) this.push('piece', piece, index, pieces.length);
       return;
     }
-    if (this.outbox.push(...parts) === 1) this.config.broker.soon(this.flush);
+    if (this.outbox.push(parts[0] as Uint8Array) === 1) this.config.broker.soon(this.flush);
     this.outboxBytes += size;
   }
 
@@ -137,17 +138,25 @@ export class Channel<Out, In> {
   private receiveInOrder(packet: Packet, position: number): void {
     if (packet.sequence > this.received) this.early.set(packet.sequence, [packet, position]);
     if (packet.sequence !== this.received) return;
-    for (let next: readonly [Packet, number] | undefined = [packet, position]; next; ) {
-      this.early.delete(this.received++);
-      if (position === 0) this.unacknowledgedBytes += next[0].body.length;
-      if (this.unacknowledgedBytes >= WINDOW_BYTES / 4) this.signal('ack', 0);
-      this.reassembler.add(next[0], next[1], this.take);
-      this.freeWhenRead(next[0]);
-      next = this.early.get(this.received);
+    this.read(packet, position);
+    while (this.early.size > 0) {
+      const next = this.early.get(this.received);
+      if (!next) return;
+      this.early.delete(this.received);
+      this.read(...next);
     }
   }
 
+  private read(packet: Packet, position: number): void {
+    this.received++;
+    if (position === 0) this.unacknowledgedBytes += packet.body.length;
+    if (this.unacknowledgedBytes >= WINDOW_BYTES / 4) this.signal('ack', 0);
+    this.reassembler.add(packet, position, this.take);
+    this.freeWhenRead(packet);
+  }
+
   private freeWhenRead({ bytes, index, count }: Packet): void {
+    if (count === 0) return this.config.broker.free?.(bytes);
     this.assembling.push(bytes);
     if (index + 1 >= count) for (const each of this.assembling.splice(0)) this.config.broker.free?.(each);
   }
@@ -156,7 +165,7 @@ export class Channel<Out, In> {
     if (this.isClosed) return;
     let message: In;
     try {
-      message = readMessage(parts) as In;
+      message = this.codec.read(parts) as In;
     } catch (error) {
       return this.config.unreadable(error);
     }

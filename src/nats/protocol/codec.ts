@@ -22,7 +22,7 @@ const VIEWS = [
 
 /** The bytes of a view of this size follow the clone instead of being copied into it. */
 const LARGE_BYTES = 16_384;
-/** A message begins with the length of its clone. */
+/** A message begins with the length of its clone, the highest byte first. */
 const PREFIX = new Uint8Array(4);
 
 const CANNOT_SHARE = 'memory cannot be shared with another machine: give a copy';
@@ -86,7 +86,7 @@ export function encodeParts(value: unknown): Parts {
   writer.writeValue(value);
   refuseCompiledCode(value, new Set());
   const clone = writer.releaseBuffer();
-  clone.writeUInt32LE(clone.length - PREFIX.length);
+  clone.writeUInt32BE(clone.length - PREFIX.length);
   return [clone, ...writer.large.splice(0)];
 }
 
@@ -100,7 +100,7 @@ export const encode = (value: unknown): Uint8Array => joined(encodeParts(value))
  */
 export function decode(bytes: Uint8Array | Parts, large: ArrayBuffer[] = []): unknown {
   const cursor = new PartsCursor(ArrayBuffer.isView(bytes) ? [bytes] : bytes);
-  const length = joined(cursor.take(PREFIX.length)).reduceRight((sum, byte) => sum * 256 + byte, 0);
+  const length = joined(cursor.take(PREFIX.length)).reduce((sum, byte) => sum * 256 + byte, 0);
   const reader = new Reader(joined(cursor.take(length)));
   reader.readLarge = (size) => {
     const copy = copyOf(cursor.take(size));

@@ -121,7 +121,7 @@ export type Answer = {
   readonly slot: WorkerId;
   readonly about: About | undefined;
 } /** `heldMs` is the time since the tasks came to the host. */ & (
-  | { readonly type: 'frame'; readonly frame: UpFrame; readonly heldMs?: number }
+  | { readonly type: 'frame'; readonly frame: UpFrame; readonly heldMs?: number | undefined }
   | { readonly type: 'timed-out'; readonly lease: LeaseId; readonly ranMs: number; readonly timeout: number }
   /** Comes before tasks that may be begun only once, and before a task that has the host for itself. */
   | { readonly type: 'begun' }

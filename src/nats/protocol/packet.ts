@@ -1,7 +1,8 @@
 import { Buffer } from 'node:buffer';
-import type { Parts } from './byte-parts.js';
+import { bufferOf, type Parts } from './byte-parts.js';
 import { encode } from './codec.js';
-import { readMessage } from './message-codec.js';
+import { MessageCodec } from './message-codec.js';
+import { TextCache, writeLatin1 } from './short-texts.js';
 
 /** The first byte of every packet. It changes with the protocol, so that other versions do not misread each other. */
 const VERSION = 2;
@@ -35,9 +36,6 @@ const [KIND, SEQUENCE, ACK, INDEX, COUNT, SESSION_LENGTH, SESSION] = [1, 2, 10, 
 export const LENGTH_BYTES = 4;
 export const MAX_HEADER_BYTES: number = SESSION + 255;
 
-const bufferOf = ({ buffer, byteOffset, byteLength }: Uint8Array): Buffer =>
-  Buffer.from(buffer, byteOffset, byteLength);
-
 export function writePacket(
   { kind, session = '', sequence = 0, ack = 0, index = 0, count = 0 }: Partial<Packet> & Pick<Packet, 'kind'>,
   parts: readonly Uint8Array[] = [],
@@ -52,7 +50,7 @@ export function writePacket(
   bytes.writeUInt32LE(index, INDEX);
   bytes.writeUInt32LE(count, COUNT);
   bytes[SESSION_LENGTH] = session.length;
-  bytes.write(session, SESSION, 'latin1');
+  writeLatin1(bytes, SESSION, session);
   for (const part of parts) {
     if (prefix > 0) bytes.writeUInt32LE(part.length, at);
     bytes.set(part, at + prefix);
@@ -62,14 +60,14 @@ export function writePacket(
 }
 
 /** Returns undefined for bytes that are no packet of this version. */
-export function readPacket(message: Uint8Array): Packet | undefined {
+export function readPacket(message: Uint8Array, sessions?: TextCache): Packet | undefined {
   const kind = KINDS[message[KIND] as number];
   if (message.length < SESSION || message[0] !== VERSION || !kind) return undefined;
   const bytes = bufferOf(message);
   const end = SESSION + (bytes[SESSION_LENGTH] as number);
   return {
     kind,
-    session: bytes.toString('latin1', SESSION, end),
+    session: sessions?.readLatin1(bytes, SESSION, end) ?? bytes.toString('latin1', SESSION, end),
     sequence: bytes.readDoubleLE(SEQUENCE),
     ack: bytes.readDoubleLE(ACK),
     index: bytes.readUInt32LE(INDEX),
@@ -82,22 +80,18 @@ export function readPacket(message: Uint8Array): Packet | undefined {
 export const writeNotice = <N>(notice: N): Uint8Array => writePacket({ kind: 'notice' }, [encode(notice)]);
 
 /** Returns a listener for a subject, which sorts what arrives into notices and packets of sessions. */
-export const packetListener =
-  <N>(noticed: (notice: N) => void, received?: (packet: Packet) => void) =>
-  (bytes: Uint8Array): void => {
-    const packet = readPacket(bytes);
+export function packetListener<N>(
+  noticed: (notice: N) => void,
+  received?: (packet: Packet) => void,
+): (bytes: Uint8Array) => void {
+  const codec = new MessageCodec();
+  const sessions = new TextCache();
+  return (bytes) => {
+    const packet = readPacket(bytes, sessions);
     if (packet?.kind !== 'notice') return packet && received?.(packet);
-    const notice = readable<N>([packet.body]);
+    const notice = codec.tryRead<N>([packet.body]);
     if (notice) noticed(notice);
   };
-
-/** Returns undefined for a message that cannot be read, such as one that a much newer Node has written. */
-export function readable<M>(parts: Parts): M | undefined {
-  try {
-    return readMessage(parts) as M;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Takes a message, and the position of its first packet in the stream that it came from. */

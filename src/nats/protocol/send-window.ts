@@ -16,7 +16,8 @@ export class SendWindow {
   /** Bytes that are not confirmed, sent or not. */
   backlog = 0;
   private readonly waiting = new ArrayQueue<Uint8Array>();
-  private readonly underWay = new Map<number, Uint8Array>();
+  /** The packets from `confirmed` to `sent`. One that is confirmed before its turn leaves a gap. */
+  private readonly underWay = new ArrayQueue<Uint8Array | undefined>();
   private bytesUnderWay = 0;
   private readonly waiters = new ArrayQueue<{ readonly until: number; done(): void }>();
   private transmit: Transmit | undefined;
@@ -41,19 +42,23 @@ export class SendWindow {
   }
 
   confirm(sequence: number): void {
-    const packet = this.underWay.get(sequence);
-    const bytes = packet?.length ?? 0;
-    if (packet) this.free?.(packet);
-    this.underWay.delete(sequence);
+    const packet = this.underWay.at(sequence - this.confirmed);
+    if (!packet) return;
+    const bytes = packet.length;
+    this.free?.(packet);
+    this.underWay.set(sequence - this.confirmed, undefined);
     this.bytesUnderWay -= bytes;
     this.backlog -= bytes;
-    while (this.confirmed < this.sent && !this.underWay.has(this.confirmed)) this.confirmed++;
+    for (; this.confirmed < this.sent && !this.underWay.peek(); this.confirmed++) this.underWay.take();
     this.fill();
     while ((this.waiters.peek()?.until ?? Number.POSITIVE_INFINITY) <= this.confirmed) this.waiters.take().done();
   }
 
   resend(): void {
-    for (const [sequence, packet] of this.underWay) this.transmit?.(packet, sequence);
+    for (let sequence = this.confirmed; sequence < this.sent; sequence++) {
+      const packet = this.underWay.at(sequence - this.confirmed);
+      if (packet) this.transmit?.(packet, sequence);
+    }
   }
 
   /** Calls `done` when all packets so far are confirmed. */
@@ -70,7 +75,7 @@ export class SendWindow {
   private fill(): void {
     while (this.transmit && this.waiting.size > 0 && this.bytesUnderWay < WINDOW_BYTES) {
       const packet = this.waiting.take();
-      this.underWay.set(this.sent, packet);
+      this.underWay.push(packet);
       this.bytesUnderWay += packet.length;
       this.transmit(packet, this.sent++);
     }

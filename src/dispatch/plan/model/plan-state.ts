@@ -121,7 +121,7 @@ export interface Feed extends FeedConfig {
   /** Tasks that can be cancelled individually. */
   readonly families: Families;
   /** Workers that were given tasks of the feed since it last had none in flight. */
-  readonly workersUsed: Set<WorkerId>;
+  workersUsed: Set<WorkerId>;
   /** The feed's current contribution to `PlanState.totals`. */
   countedQueued: number;
   countedReady: number;

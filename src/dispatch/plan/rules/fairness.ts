@@ -121,7 +121,8 @@ export function settleCharge(state: PlanState, feed: Feed, count: number, ranMs:
   feed.inFlight -= count;
   feed.estimatedInFlightMs -= estimated;
   feed.chargedMs += correction;
-  if (feed.inFlight === 0) feed.workersUsed.clear();
+  // A new set costs less than `clear`, which calls the runtime.
+  if (feed.inFlight === 0) feed.workersUsed = new Set();
 }
 
 const estimatedTaskMs = ({ serviceMs = UNKNOWN_MS }: Feed): number => Math.max(MIN_CHARGE_MS, serviceMs);
