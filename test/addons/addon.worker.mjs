@@ -5,15 +5,15 @@ import { exposeSolver } from '../../dist/node/worker.js';
 
 const temporaryFolder = () => mkdtempSync(join(tmpdir(), 'addon-'));
 
-/** For each add-on, a call that takes seconds. */
+/** For each add-on, a call that takes a second or more. */
 const CALLS = {
   bcrypt: async () => {
     const { default: bcrypt } = await import('bcrypt');
-    return () => bcrypt.hash('text', 16);
+    return () => bcrypt.hash('text', 15);
   },
   sharp: async () => {
     const { default: sharp } = await import('sharp');
-    const image = { create: { width: 8000, height: 8000, channels: 3, background: 'red' } };
+    const image = { create: { width: 5000, height: 5000, channels: 3, background: 'red' } };
     return () => sharp(image).blur(20).png().toBuffer();
   },
   snappy: async () => {
@@ -23,7 +23,7 @@ const CALLS = {
   '@duckdb/node-api': async () => {
     const { DuckDBInstance } = await import('@duckdb/node-api');
     const connection = await (await DuckDBInstance.create(':memory:')).connect();
-    return () => connection.run('select sum(a.range * b.range) from range(20000) a, range(20000) b');
+    return () => connection.run('select sum(a.range * b.range) from range(20000) a, range(8000) b');
   },
   '@napi-rs/canvas': async () => {
     const { createCanvas } = await import('@napi-rs/canvas');
@@ -45,7 +45,7 @@ const CALLS = {
   koffi: async () => {
     const { default: koffi } = await import('koffi');
     const usleep = koffi.load('libc.so.6').func('int usleep(uint us)');
-    return () => new Promise((resolve) => usleep.async(5_000_000, resolve));
+    return () => new Promise((resolve) => usleep.async(2_000_000, resolve));
   },
   lmdb: async () => {
     const { open } = await import('lmdb');
@@ -70,11 +70,11 @@ const CALLS = {
   },
 };
 
-/** Loads an add-on, or also calls it, and waits for the result if told to. Answers at once without an add-on. */
+let call;
+
+/** `call` begins the call of an add-on and answers while it runs. `wait` waits for its end. */
 export default exposeSolver(async ({ addon, action }) => {
-  if (!addon) return 'answers';
-  const begin = await CALLS[addon]();
-  if (action === 'call and wait') await begin();
-  else if (action === 'call') begin().catch(() => undefined);
-  return 'done';
+  if (action === 'call') call = (await CALLS[addon]())().catch(() => undefined);
+  if (action === 'wait') await call;
+  return 'answers';
 });

@@ -1,17 +1,22 @@
 // Gives up a worker in the middle of a native call: node give-up.mjs ADDON (time-out|close) (thread|process). Prints what happened, as JSON.
-import { firstValueFrom } from 'rxjs';
+import { firstValueFrom, switchMap } from 'rxjs';
 import { openPool } from '../../dist/index.js';
 
 const [, , addon, how, isolation] = process.argv;
 const pool = openPool(new URL('./addon.worker.mjs', import.meta.url), { size: 1, grace: 0, isolation });
-await pool.run({ addon });
+// The native call may return before the next worker has started, so look each time that a worker changes.
+let lingering = 0;
+pool.quorum$.pipe(switchMap(() => pool.status$)).subscribe((status) => {
+  lingering = Math.max(lingering, status.lingering ?? 0);
+});
+// The time limit begins only when the native call runs: to prepare it can take longer.
+await pool.run({ addon, action: 'call' });
 let error;
 let next;
-if (how === 'close') await pool.run({ addon, action: 'call' });
-else {
-  error = await pool.run({ addon, action: 'call and wait' }, { timeout: 200 }).catch(({ name }) => name);
+if (how === 'time-out') {
+  error = await pool.run({ action: 'wait' }, { timeout: 10 }).catch(({ name }) => name);
   next = await pool.run({});
 }
-const { lostWorkers, lingering } = await firstValueFrom(pool.status$);
+const { lostWorkers } = await firstValueFrom(pool.status$);
 await pool.close();
 console.log(JSON.stringify({ error, next, lostWorkers, lingering }));
