@@ -172,13 +172,12 @@ export const exit = (wire: Wire): void => endWithoutNativeCalls(wire, 1);
  * middle of a native call. It closes its port, by which the pool knows that it need not wait. A process can simply exit.
  */
 function endWithoutNativeCalls(wire: Wire, exitCode: number): void {
-  // In Deno this port has no close().
-  parentPort?.close?.();
   if (isMainThread && !pipe) return wire.close();
   const { bun, deno } = process.versions;
   const isNode = !bun && !deno;
-  if (isNode) wire.unref?.();
-  else wire.close();
+  // To close a port makes Node compile the code for its event, which takes a tenth of the time that a thread needs to end.
+  // In Deno, `parentPort` has no close().
+  for (const port of [parentPort, wire]) port?.[isNode ? 'unref' : 'close']?.();
   process.exitCode = exitCode;
   // The timer does not keep the thread alive, so it fires only if something else does.
   setInterval(() => {
