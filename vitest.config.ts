@@ -74,8 +74,10 @@ const project = (name: string, timeoutMs: number, groupOrder: number) => ({
 function model() {
   const { test, ...rest } = project('model', 120_000 * PROPERTY_RUNS, 0);
   const explorer = ['test/model/explorer*.test.ts'];
+  // The explorer throws most of its copies away at once.
+  const execArgv = ['--max-semi-space-size=64'];
   if (!LANE) return { ...rest, test };
-  return { ...rest, test: { ...test, ...(LANE === 'background' ? { include: explorer } : { exclude: explorer }) } };
+  return { ...rest, test: { ...test, ...(LANE === 'background' ? { include: explorer, execArgv } : { exclude: explorer }) } };
 }
 
 /** Tests of these folders replace modules, or watch for errors that nobody handles. */

@@ -57,7 +57,9 @@ function useDemo(way: Way, options: BrowserContextOptions): void {
 }
 
 describe.each(ways)('in $browser, isolated: $isolated', (way) => {
-  useDemo(way, { viewport: { width: 1440, height: 900 }, colorScheme: 'dark' });
+  // Each test computes whole pictures. Only those that act in the middle of one need it large.
+  const viewport = way.isolated ? { width: 1440, height: 900 } : { width: 960, height: 600 };
+  useDemo(way, { viewport, colorScheme: 'dark' });
 
   test('the picture is drawn to its end, every member is listed, and the task counts balance', async () => {
     await drawn();
