@@ -40,6 +40,8 @@ export interface Broker {
   soon(work: () => void): void;
   /** Sends a message to those who listen now. It may get lost. Never throws. */
   publish(subject: string, bytes: Uint8Array): void;
+  /** Asks the server for a sign of life. If none comes, `answered` is not called. */
+  ping(answered: () => void): void;
   /** Listens to one subject, without wildcards. Returns what stops it. */
   subscribe(subject: string, receive: (bytes: Uint8Array) => void): () => void;
   /** Says that a whole message, received or sent and confirmed, will not be read again. Its memory may be freed. */

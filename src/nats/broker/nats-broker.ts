@@ -62,6 +62,14 @@ export class NatsBroker implements Broker {
     this.session.publish(subject, bytes);
   }
 
+  ping(answered: () => void): void {
+    if (this.isConnected)
+      this.nc.flush().then(
+        () => this.isConnected && answered(),
+        () => undefined,
+      );
+  }
+
   subscribe(subject: string, receive: (bytes: Uint8Array) => void): () => void {
     return this.session.subscribe(subject, (message) => receive(message.data));
   }

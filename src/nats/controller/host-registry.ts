@@ -4,6 +4,7 @@ import { describeThrown } from '../../errors/describe-thrown.js';
 import { Channel } from '../protocol/channel.js';
 import type { ControllerNotice, HostNotice, LogMessage, Parting, Terms, UpMessage } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
+import { serverCheck, silenceAfterOutage } from '../protocol/silence.js';
 import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { RemoteHost } from './remote-host.js';
@@ -50,7 +51,8 @@ export class HostRegistry {
     );
     broker.subscribe(allControllers(pool), listener);
     broker.subscribe(oneController(pool, terms.controller), listener);
-    this.timers.every(terms.heartbeatMs, () => this.tick());
+    const hasServer = serverCheck(broker);
+    this.timers.every(terms.heartbeatMs, () => this.tick(hasServer()));
     this.announce();
   }
 
@@ -60,8 +62,7 @@ export class HostRegistry {
   }
 
   reconnected(): void {
-    // Hosts need time to reconnect, too.
-    for (const host of this.hosts.values()) host.silentMs = 0;
+    for (const host of this.hosts.values()) host.silentMs = silenceAfterOutage(this.config.terms.ackWait);
     this.announce();
   }
 
@@ -140,7 +141,8 @@ export class HostRegistry {
   private heardFrom(session: string, isStored: boolean): RemoteHost | undefined {
     const host = this.sessions.get(session) ?? this.begin(session, isStored);
     if (!host) return undefined;
-    host.silentMs = 0;
+    // What was stored before an outage does not show that the host is back.
+    host.silentMs = isStored ? Math.min(0, host.silentMs) : 0;
     if (host.isOverdue) this.setOverdue(host, false);
     if (host.withheld > 0) this.config.trusted(host);
     return host;
@@ -176,10 +178,10 @@ export class HostRegistry {
     this.config.changed(host);
   }
 
-  private tick(): void {
+  private tick(hasServer: boolean): void {
     const { terms, hostTimeout, canJudge } = this.config;
     this.announce();
-    if (!this.farewell && !canJudge()) return;
+    if (!this.farewell && !(hasServer && canJudge())) return;
     for (const host of [...this.hosts.values()]) {
       host.silentMs += terms.heartbeatMs;
       if (host.silentMs >= Math.min(hostTimeout, terms.ackWait / 2)) this.config.doubted(host);

@@ -13,11 +13,14 @@ import { RunDeletedError } from '../nats-errors.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
 import { type ControllerNotice, type HostNotice, INHERITED, type Parting, type Terms } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
-import { allControllers, allHosts, oneHost, sessionId } from '../protocol/subjects.js';
+import { silenceAfterOutage } from '../protocol/silence.js';
+import { allControllers, allHosts, oneHost, sessionId, streamOfRun } from '../protocol/subjects.js';
+import { Timers } from '../protocol/timers.js';
 import { HostCrew } from './host-crew.js';
 import { batchesOf, batchOfLease } from './host-model.js';
 import { HostSession } from './host-session.js';
 import type { HostPhase, HostStatus, WorkerHost } from './host-types.js';
+import { RunWatch } from './run-watch.js';
 
 /** A host, from connecting to leaving. */
 export class HostLifecycle implements WorkerHost {
@@ -34,6 +37,8 @@ export class HostLifecycle implements WorkerHost {
   private readonly crew: HostCrew;
   private readonly sessions = new Map<string, HostSession>();
   private readonly disconnect: (done: () => void) => void;
+  private readonly timers: Timers;
+  private watch: RunWatch | undefined;
   private broker: Broker | undefined;
   private serial = 0;
   private stage: 'open' | 'leaving' | 'disconnecting' | 'gone' = 'open';
@@ -45,6 +50,7 @@ export class HostLifecycle implements WorkerHost {
     this.options = options;
     this.host = host;
     this.connector = connector;
+    this.timers = new Timers(connector.clock);
     this.hostId = connector.uniqueId();
     this.crew = new HostCrew(options, {
       printed: (line, by) => this.forward(line, by),
@@ -65,7 +71,7 @@ export class HostLifecycle implements WorkerHost {
       pool: options.name,
       name: host,
       connected: (broker) => this.listen(broker),
-      reconnected: () => this.announce(),
+      reconnected: () => this.reconnected(),
       failed: (error) => this.cutOff(error),
     });
     this.crew.crew.start();
@@ -119,9 +125,13 @@ export class HostLifecycle implements WorkerHost {
     this.update();
   }
 
+  private reconnected(): void {
+    for (const session of this.sessions.values()) session.silentMs = silenceAfterOutage(session.terms.ackWait);
+    this.watch?.reconnected();
+    this.announce();
+  }
+
   private announce(): void {
-    // Controllers need time to reconnect, too.
-    for (const session of this.sessions.values()) session.silentMs = 0;
     const notice = writeNotice<HostNotice>({ type: 'available', hostId: this.hostId });
     if (this.crew.isReady) this.broker?.publish(allControllers(this.options.name), notice);
   }
@@ -143,8 +153,9 @@ export class HostLifecycle implements WorkerHost {
     const ofRun = terms.run && all.find((each) => each.terms.run?.runId === terms.run?.runId && each.isInheritable);
     // A controller that was replaced has no say.
     if ((ofRun?.terms.run?.epoch ?? 0) > (terms.run?.epoch ?? 0)) return;
-    if (notice.type === 'part') this.parted(own ?? ofRun, notice.parting);
-    else if (own) own.silentMs = 0;
+    if (notice.type === 'part') return this.parted(own ?? ofRun, notice.parting);
+    this.watchRun();
+    if (own) own.silentMs = 0;
     else if (ofRun || (this.crew.isReady && this.stage === 'open')) this.join(terms, ofRun);
   }
 
@@ -161,7 +172,6 @@ export class HostLifecycle implements WorkerHost {
       crew,
       details: () => this.details(),
       closed: () => void (sessions.delete(id) && this.update()),
-      runOver: () => this.runOver(),
       failed: (error: unknown) => this.cutOff(error),
     };
     const session = new HostSession(host, id, terms, predecessor);
@@ -173,14 +183,24 @@ export class HostLifecycle implements WorkerHost {
   private parted(session: HostSession | undefined, parting: Parting): void {
     if (parting.how === 'kept') return session?.notify({ type: 'parted', session: session.id });
     session?.drop('the controller has ended its work');
-    if (parting.how !== 'deleted') return this.runOver();
-    if (!session) return;
-    this.failure ??= { error: new RunDeletedError(parting.message) };
-    void this.close();
+    const error = parting.how === 'deleted' ? new RunDeletedError(parting.message) : undefined;
+    if (this.options.run !== undefined || (error && session)) this.leaveAfterRun(error);
   }
 
-  private runOver(): void {
-    if (this.options.run !== undefined) void this.close();
+  private watchRun(): void {
+    const { name, run } = this.options;
+    if (run === undefined) return;
+    this.watch ??= new RunWatch(streamOfRun(this.broker as Broker, name, run, 'results'), this.timers, (error) => {
+      if (this.stage !== 'open') return;
+      for (const session of [...this.sessions.values()]) session.drop('the run is over');
+      this.leaveAfterRun(error);
+    });
+    this.watch.invited();
+  }
+
+  private leaveAfterRun(error: RunDeletedError | undefined): void {
+    this.failure ??= error && { error };
+    void this.close();
   }
 
   /** Sends a line to the controller whose task has printed it, or to all if no task has. */
@@ -220,6 +240,7 @@ export class HostLifecycle implements WorkerHost {
     if (!crew.isEmpty || this.stage !== 'leaving') return;
     this.stage = 'disconnecting';
     relay.stopTimers();
+    this.timers.stop();
     this.disconnect(() => {
       this.stage = 'gone';
       logs$.complete();

@@ -15,6 +15,7 @@ import {
   type UpMessage,
 } from '../protocol/messages.js';
 import { writeNotice } from '../protocol/packet.js';
+import { serverCheck } from '../protocol/silence.js';
 import { oneController, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
@@ -45,8 +46,6 @@ export interface SessionHost {
   details(): HostDetails;
   /** The session has closed. */
   closed(session: HostSession): void;
-  /** The streams of the run are gone. */
-  runOver(): void;
   failed(error: unknown): void;
 }
 
@@ -74,6 +73,7 @@ export class HostSession implements Tenant {
   private toldRoom: number;
   private families = 0;
   private readonly beatSoon: () => void;
+  private readonly hasServer: () => boolean;
 
   constructor(host: SessionHost, id: string, terms: Terms, predecessor: HostSession | undefined) {
     const { broker, clock, pool } = host;
@@ -83,6 +83,7 @@ export class HostSession implements Tenant {
     this.toldRoom = host.slots;
     this.timers = new Timers(clock);
     this.beatSoon = this.timers.throttled(NEWS_MS, () => this.beat());
+    this.hasServer = serverCheck(broker);
     this.stream = terms.run && streamOfRun(broker, pool, terms.run.name, 'results');
     this.channel = new Channel({
       broker,
@@ -255,19 +256,18 @@ export class HostSession implements Tenant {
   }
 
   private tick(): void {
-    const { terms, host, stream } = this;
+    const { terms, stream } = this;
     this.beat();
     this.logs?.renew(stream ? 0 : this.channel.backlog);
     this.evictStalled();
-    if (host.broker.isConnected) this.silentMs += terms.heartbeatMs;
+    // No ping is needed while the controller is heard.
+    if (this.silentMs === 0 || this.hasServer()) this.silentMs += terms.heartbeatMs;
     if (this.silentMs <= terms.ackWait || this.state === 'dropped') return;
     if (!stream) return this.drop('the controller is gone');
     // The answers wait in the stream for the next controller, unless this host has missed the end of the run.
     stream.info((...[fault]) => {
-      if (fault?.kind === 'missing') {
-        this.drop('the run is over');
-        host.runOver();
-      } else if (!fault && this.silentMs > terms.ackWait && this.active.size + this.channel.backlog === 0) this.close();
+      if (fault?.kind === 'missing') this.drop('the run is over');
+      else if (!fault && this.silentMs > terms.ackWait && this.active.size + this.channel.backlog === 0) this.close();
     });
   }
 

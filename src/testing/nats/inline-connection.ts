@@ -57,6 +57,10 @@ export class InlineConnection implements Broker {
     });
   }
 
+  ping(answered: () => void): void {
+    this.send('to-server', () => this.send('from-server', answered));
+  }
+
   subscribe(subject: string, receive: (bytes: Uint8Array) => void): () => void {
     const listener = { subject, receive };
     this.listeners.add(listener);

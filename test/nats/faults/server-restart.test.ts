@@ -30,6 +30,19 @@ it.each(['kill', 'stop'] as const)(
   },
 );
 
+it('no task runs twice if the server is frozen for longer than ackWait', async () => {
+  const { pool, host } = hosted(server().url);
+  const calls = openNatsPool({ ...pool, ackWait });
+  const call = calls.run({ n: 7, ms: ackWait + 600 });
+  await until(host.status$, ({ held, done }) => held + done === 1);
+  server().child?.kill('SIGSTOP');
+  await until(host.status$, ({ held }) => held === 0).finally(() => server().child?.kill('SIGCONT'));
+  expect(await call).toBe(7);
+  await calls.close();
+  await host.close();
+  expect(latest(host.status$)).toMatchObject({ done: 1, redelivered: 0 });
+});
+
 it('tasks and results that were on their way arrive once', async () => {
   const { pool, host } = hosted(server().url);
   const pool$ = natsPool({

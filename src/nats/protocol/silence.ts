@@ -1,0 +1,23 @@
+import type { Broker } from '../../contract/broker.js';
+
+/** After an outage the other side may be back so much later: by default, the NATS client tries every two seconds. */
+const RECONNECT_MS = 3_000;
+
+/** Where the silence of the other side begins after a reconnection, so that a short `ackWait` leaves it time, too. */
+export const silenceAfterOutage = (ackWait: number): number => Math.min(0, ackWait - RECONNECT_MS);
+
+/**
+ * Returns a function that says whether the server has answered since its last call. Only then does the silence of the
+ * other side count: the connection to a server that is frozen, or whose machine is gone, looks open for a long time.
+ */
+export function serverCheck(broker: Broker): () => boolean {
+  let hasAnswered = true;
+  return () => {
+    const wasThere = hasAnswered && broker.isConnected;
+    hasAnswered = false;
+    broker.ping(() => {
+      hasAnswered = true;
+    });
+    return wasThere;
+  };
+}
