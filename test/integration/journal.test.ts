@@ -455,3 +455,20 @@ it('compact() keeps every outcome, and what the consumer has not taken', async (
   expect(readFileSync(path).length).toBeLessThan(size);
   expect(await run()).toMatchObject({ ran: [], results: [] });
 });
+
+it('runs a task of an ordered job behind which more stored results wait than resultCapacity', async () => {
+  const path = join(folder(), 'job.journal');
+  const run = (bad?: Task) =>
+    lastValueFrom(
+      workerPool({
+        scheduler: numbered(30),
+        worker: inlineWorker((task: Task) => (task === bad ? Promise.reject(new Error('bad')) : task)),
+        ordered: true,
+        resultCapacity: 4,
+        deadLetters: { next: () => undefined },
+        journal: fileJournal(path, { replay: 'results', retryFailed: true }),
+      }).pipe(toArray()),
+    );
+  expect(await run(3)).toHaveLength(29);
+  expect(await run()).toEqual([...numbered(30)(0)]);
+});

@@ -46,14 +46,6 @@ export class ResultBudget {
     if (change !== 0) consumed(change);
   }
 
-  /**
-   * Makes room for results of earlier controllers, or with a negative count takes it back. They may wait for their turn
-   * behind a task that has yet to run, and must not use its room.
-   */
-  exempt(count: number): void {
-    if (this.config.isOrdered && count !== 0) this.config.consumed(count);
-  }
-
   /** The task whose turn it is counts on a share of the room, whatever the others hold. Only free room beyond it may be withheld. */
   private sparingHead(surplus: number): number {
     const feed = this.config.feed();
@@ -74,10 +66,7 @@ export class ResultBudget {
   }
 }
 
-/**
- * Keeps a budget for each stream of a pool that stores nothing, and returns what takes the size of an answer. Ordered
- * streams have none: results from a journal may wait in them, and use up the room that a budget leaves.
- */
+/** Keeps a budget for each stream of a pool that stores nothing, and returns what takes the size of an answer. */
 export function streamBudgets(
   dispatcher: Dispatcher,
   queueBytes: number = DEFAULT_BYTES,
@@ -87,13 +76,13 @@ export function streamBudgets(
     const { state } = dispatcher;
     const task = taskOf(state.workers.get(slot), lease);
     const feed = task && state.feeds.get(task.feed);
-    if (!feed || feed.window === 0 || feed.order) return;
+    if (!feed || feed.window === 0) return;
     const budget =
       budgets.get(feed) ??
       new ResultBudget({
         resultCapacity: feed.resultCapacity,
         queueBytes,
-        isOrdered: false,
+        isOrdered: feed.order !== undefined,
         slots: () => state.addedSlots,
         feed: () => feed,
         consumed: (count) => dispatcher.apply({ type: 'consumed', feed: feed.id, count }),

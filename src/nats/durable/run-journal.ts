@@ -58,7 +58,6 @@ export class RunJournal implements ReceiptEvents {
   /** Announces the next task that the source of a resumed run passes on. */
   expect(name: TaskName, inheritance: Inheritance | undefined): Restored | undefined {
     this.arriving.push({ name, inheritance });
-    this.config.budget.exempt(inheritance?.restored.results.length ?? 0);
     return inheritance?.restored;
   }
 
@@ -148,9 +147,8 @@ export class RunJournal implements ReceiptEvents {
     this.config.changed();
     if (!origin) return;
     this.origins.delete(task);
-    const { pin, restored } = origin.inheritance ?? {};
+    const pin = origin.inheritance?.pin;
     if (pin) this.pins.release(pin);
-    this.config.budget.exempt(-(restored?.results.length ?? 0));
   }
 
   refused(task: Task): void {

@@ -1,3 +1,4 @@
+import { ArrayQueue } from '../../../collections/array-queue.js';
 import type { FailedAttempt } from '../../../contract/outcome.js';
 import type { FeedId, KeyAndPriority, Marks, Task } from '../../../contract/task.js';
 import { NO_KEY } from '../../../queue/key-and-priority.js';
@@ -203,7 +204,10 @@ export function addRestored(state: PlanState, event: PlanEvent & { type: 'restor
     return;
   }
   feed.done += tasks.length;
-  feed.unconsumed += results.length;
+  if (feed.order && task.seq > feed.order.head) {
+    feed.order.restored ??= new ArrayQueue();
+    feed.order.restored.push({ seq: task.seq, count: results.length });
+  } else feed.unconsumed += results.length;
   if (results.length === tasks.length) commands.push({ type: 'deliver', ...from, tasks, values: results, times });
   else commands.push({ type: 'parts', ...from, task, values: results }, { type: 'ended', feed: feed.id, task });
 }

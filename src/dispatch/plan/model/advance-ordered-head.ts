@@ -3,12 +3,15 @@ import type { Feed, PlanState } from './plan-state.js';
 import type { ResultOrder } from './result-order.js';
 
 /** Moves the head of an ordered feed past tasks that have their outcome. */
-export function advanceHead({ order }: Feed, tasks: readonly Task[]): void {
+export function advanceHead(feed: Feed, tasks: readonly Task[]): void {
+  const { order } = feed;
   if (!order) return;
   for (const { seq } of tasks) {
     if (seq === order.head) order.head = order.settledAhead.takeRangeFrom(seq + 1);
     else order.settledAhead.add(seq);
   }
+  const { restored, head } = order;
+  while (restored && (restored.peek()?.seq ?? head) < head) feed.unconsumed += restored.take().count;
 }
 
 /**

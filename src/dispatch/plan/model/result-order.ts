@@ -1,3 +1,4 @@
+import type { ArrayQueue } from '../../../collections/array-queue.js';
 import { RangeSet } from '../../../collections/range-set.js';
 import type { Task } from '../../../contract/task.js';
 
@@ -12,6 +13,8 @@ export interface ResultOrder {
   readonly settledAhead: RangeSet;
   /** In-flight tasks by `seq`. Recorded from the time when a task of the feed was seen to give several results. */
   readonly inFlight: Map<number, Task>;
+  /** Results of an earlier run that wait for their turn. Only then do they take room, or the head might find none. */
+  restored?: ArrayQueue<{ readonly seq: number; readonly count: number }>;
 }
 
 export const newResultOrder = (): ResultOrder => ({ head: 0, settledAhead: new RangeSet(), inFlight: new Map() });
