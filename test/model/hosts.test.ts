@@ -1,5 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
 import { chores, consume, pass, resultsOf, sleep, withFleet } from '../support/fleet/fleet.js';
+
+const warnings = () => {
+  const spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => spy.mockRestore());
+  return spy.mock.calls;
+};
 
 describe('a host', () => {
   it('does not pass a batch back and forth that has to wait before it begins', () =>
@@ -109,12 +116,6 @@ it.each([{ maxAttempts: 1 }, { rerun: 'fail' as const }])(
 );
 
 describe('a host with another kind of solver', () => {
-  const warnings = () => {
-    const spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => spy.mockRestore());
-    return spy.mock.calls;
-  };
-
   it('is named, and does not end a run that has other hosts', () =>
     withFleet(async (fleet) => {
       const told = warnings();
@@ -144,4 +145,54 @@ it('a stream of an open pool limits by bytes the results that wait', () =>
     await pass(400);
     expect(fleet.executions.length).toBeLessThan(15);
     expect(await resultsOf(stream)).toHaveLength(60);
+  }));
+
+it.each([{}, { values: 3 }])('an ordered stream of an open pool limits by bytes what waits for its turn: %j', (kind) =>
+  withFleet(async (fleet) => {
+    fleet.host({ size: 2 });
+    const tasks = [{ name: 'slow', ms: 5_000 }, ...chores(100, { ...kind, padding: ' '.repeat(10_000) })];
+    const stream = consume(() => fleet.open({ queueBytes: 100_000 }).solve(tasks, { ordered: true }));
+    await pass(4_000);
+    expect(fleet.executions.length).toBeLessThan(30);
+    expect(await resultsOf(stream)).toHaveLength(1 + 100 * (kind.values ?? 1));
+  }),
+);
+
+it.each([
+  [24, 1],
+  [1, 24],
+])('%i hosts and %i controllers send none of them more at a time than a server keeps for it', (hosts, controllers) =>
+  withFleet(
+    async (fleet) => {
+      for (let made = 0; made < hosts; made++) fleet.host({ concurrency: controllers });
+      const pools = Array.from({ length: controllers }, () => fleet.open());
+      await pass(500);
+      const sent = new Map<string, number>();
+      const { publish } = InlineConnection.prototype;
+      onTestFinished(() => void Object.assign(InlineConnection.prototype, { publish }));
+      InlineConnection.prototype.publish = function (subject, bytes) {
+        const burst = `${subject} ${Date.now()}`;
+        sent.set(burst, (sent.get(burst) ?? 0) + bytes.length);
+        publish.call(this, subject, bytes);
+      };
+      const tasks = chores(hosts, { padding: 'x'.repeat(3e6) });
+      const calls = Promise.all(pools.flatMap((pool) => tasks.map((task) => pool.run(task))));
+      await pass(1_000);
+      await calls;
+      expect(Math.max(...sent.values())).toBeLessThan(48e6);
+    },
+    { delay: 5 },
+  ),
+);
+
+it('a host and a controller each warn once of messages from another version', () =>
+  withFleet(async (fleet) => {
+    const told = warnings();
+    const subscribe = vi.spyOn(InlineConnection.prototype, 'subscribe');
+    onTestFinished(() => subscribe.mockRestore());
+    fleet.host();
+    fleet.open();
+    await pass(100);
+    for (const [, receive] of subscribe.mock.calls) receive(new Uint8Array(40).fill(200));
+    expect(told.map(([text]) => text)).toEqual(Array(2).fill(expect.stringContaining('same version')));
   }));

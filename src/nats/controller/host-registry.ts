@@ -7,6 +7,7 @@ import { type Packet, packetListener, writeNotice } from '../protocol/packet.js'
 import { serverCheck, silenceAfterOutage } from '../protocol/silence.js';
 import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
+import { versionWarning } from '../protocol/version-warning.js';
 import { RemoteHost } from './remote-host.js';
 
 /** So many ended sessions are remembered, so that a late packet does not begin one again. */
@@ -48,6 +49,7 @@ export class HostRegistry {
     const listener = packetListener<HostNotice>(
       (notice) => this.noticed(notice),
       (packet) => this.receive(packet, 0),
+      versionWarning(pool),
     );
     broker.subscribe(allControllers(pool), listener);
     broker.subscribe(oneController(pool, terms.controller), listener);
@@ -169,7 +171,13 @@ export class HostRegistry {
     channel.open();
     this.sessions.set(session, host);
     this.hosts.set(hostId, host);
+    this.shareWindow();
     return host;
+  }
+
+  private shareWindow(): void {
+    // Stored answers come through one reader, with the flow control of the server.
+    if (!this.config.terms.run) for (const { channel } of this.hosts.values()) channel.shareAmong(this.hosts.size);
   }
 
   private setOverdue(host: RemoteHost, isOverdue: boolean): void {
@@ -181,6 +189,7 @@ export class HostRegistry {
   private tick(hasServer: boolean): void {
     const { terms, hostTimeout, canJudge } = this.config;
     this.announce();
+    this.shareWindow();
     if (!this.farewell && !(hasServer && canJudge())) return;
     for (const host of [...this.hosts.values()]) {
       host.silentMs += terms.heartbeatMs;

@@ -16,6 +16,7 @@ import { type Packet, packetListener, writeNotice } from '../protocol/packet.js'
 import { silenceAfterOutage } from '../protocol/silence.js';
 import { allControllers, allHosts, oneHost, sessionId, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
+import { versionWarning } from '../protocol/version-warning.js';
 import { HostCrew } from './host-crew.js';
 import { batchesOf, batchOfLease } from './host-model.js';
 import { HostSession } from './host-session.js';
@@ -117,6 +118,7 @@ export class HostLifecycle implements WorkerHost {
     const listener = packetListener<ControllerNotice>(
       (notice) => this.noticed(notice),
       (packet) => this.received(packet),
+      versionWarning(name),
     );
     this.broker = broker;
     broker.subscribe(allHosts(name), listener);
@@ -171,13 +173,22 @@ export class HostLifecycle implements WorkerHost {
       slots: options.slots,
       crew,
       details: () => this.details(),
-      closed: () => void (sessions.delete(id) && this.update()),
+      closed: () => {
+        if (!sessions.delete(id)) return;
+        this.shareWindow();
+        this.update();
+      },
       failed: (error: unknown) => this.cutOff(error),
     };
     const session = new HostSession(host, id, terms, predecessor);
     sessions.set(id, session);
+    this.shareWindow();
     if (this.stage !== 'open') session.leave();
     crew.update();
+  }
+
+  private shareWindow(): void {
+    for (const { channel } of this.sessions.values()) channel.shareAmong(this.sessions.size);
   }
 
   private parted(session: HostSession | undefined, parting: Parting): void {

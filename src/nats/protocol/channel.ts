@@ -3,7 +3,7 @@ import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js
 import { type Parts, piecesOf, sizeOf } from './byte-parts.js';
 import { readMessage, writeMessage } from './message-codec.js';
 import { LENGTH_BYTES, MAX_HEADER_BYTES, type Packet, Reassembler, writePacket } from './packet.js';
-import { appendTo, SendWindow, WINDOW_BYTES } from './send-window.js';
+import { appendTo, SendWindow, WINDOW_BYTES, windowAmong } from './send-window.js';
 import { Timers } from './timers.js';
 
 const MIB = 2 ** 20;
@@ -37,7 +37,7 @@ export class Channel<Out, In> {
   private readonly window = new SendWindow((packet) => this.config.broker.free?.(packet));
   private readonly reassembler = new Reassembler();
   private readonly timers: Timers;
-  private readonly bodyBytes: number;
+  private readonly packetBytes: number;
   private outbox: Uint8Array[] = [];
   private outboxBytes = 0;
   /** Packets that have come before their turn. */
@@ -46,6 +46,8 @@ export class Channel<Out, In> {
   private readonly assembling: Uint8Array[] = [];
   private received = 0;
   private unacknowledgedBytes = 0;
+  /** The window that the other end is to keep. */
+  private receiveWindow = WINDOW_BYTES;
   private resends = 0;
   private isDirect = false;
   private isClosed = false;
@@ -54,7 +56,7 @@ export class Channel<Out, In> {
   constructor(config: ChannelConfig<In>) {
     this.config = config;
     this.timers = new Timers(config.clock);
-    this.bodyBytes = Math.min(config.broker.maxMessageBytes, config.maxPacketBytes ?? MIB, MIB) - MAX_HEADER_BYTES;
+    this.packetBytes = Math.min(config.broker.maxMessageBytes, config.maxPacketBytes ?? MIB);
     this.probeSoon = this.timers.throttled(PROBE_MS, () => this.probe());
   }
 
@@ -68,6 +70,13 @@ export class Channel<Out, In> {
     let { oldest } = this.reassembler;
     for (const [, position] of this.early.values()) oldest = Math.min(oldest, position);
     return oldest;
+  }
+
+  /** Tells the other end its share of what may be under way to this process, to which so many channels lead. */
+  shareAmong(channels: number): void {
+    const before = this.receiveWindow;
+    this.receiveWindow = windowAmong(channels);
+    if (this.receiveWindow !== before && !this.isClosed) this.signal('ack', 0);
   }
 
   /** Begins to send straight to the other end. */
@@ -118,6 +127,7 @@ export class Channel<Out, In> {
     if (this.isClosed) return;
     const { kind, sequence, ack, index } = packet;
     const { window } = this;
+    if (kind === 'ack' || kind === 'gap') window.size = packet.count;
     if (this.isDirect) while (window.confirmed < Math.min(ack, window.sent)) window.confirm(window.confirmed);
     if (kind === 'messages' || kind === 'piece') this.receiveInOrder(packet, position);
     else if (kind === 'probe') this.signal(sequence > this.received ? 'gap' : 'ack', index);
@@ -134,13 +144,17 @@ export class Channel<Out, In> {
     this.timers.stop();
   }
 
+  private get bodyBytes(): number {
+    return Math.min(this.packetBytes, this.window.size / 4) - MAX_HEADER_BYTES;
+  }
+
   private receiveInOrder(packet: Packet, position: number): void {
     if (packet.sequence > this.received) this.early.set(packet.sequence, [packet, position]);
     if (packet.sequence !== this.received) return;
     for (let next: readonly [Packet, number] | undefined = [packet, position]; next; ) {
       this.early.delete(this.received++);
       if (position === 0) this.unacknowledgedBytes += next[0].body.length;
-      if (this.unacknowledgedBytes >= WINDOW_BYTES / 4) this.signal('ack', 0);
+      if (this.unacknowledgedBytes >= this.receiveWindow / 4) this.signal('ack', 0);
       this.reassembler.add(next[0], next[1], this.take);
       this.freeWhenRead(next[0]);
       next = this.early.get(this.received);
@@ -184,7 +198,8 @@ export class Channel<Out, In> {
 
   private signal(kind: Packet['kind'], index: number): void {
     const { broker, subject, session } = this.config;
+    const { received: ack, receiveWindow: count } = this;
     this.unacknowledgedBytes = 0;
-    broker.publish(subject, writePacket({ kind, session, sequence: this.window.sent, ack: this.received, index }));
+    broker.publish(subject, writePacket({ kind, session, sequence: this.window.sent, ack, index, count }));
   }
 }

@@ -87,6 +87,8 @@ export function encodeParts(value: unknown): Parts {
   refuseCompiledCode(value, new Set());
   const clone = writer.releaseBuffer();
   clone.writeUInt32LE(clone.length - PREFIX.length);
+  // V8 refuses a format newer than its own. 16 differs from 15 only for buffers above 4 GiB.
+  if (clone[PREFIX.length + 1] === 16) clone[PREFIX.length + 1] = 15;
   return [clone, ...writer.large.splice(0)];
 }
 

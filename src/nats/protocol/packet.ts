@@ -24,7 +24,7 @@ export interface Packet {
   readonly ack: number;
   /** Position of a piece, from 0. In a probe and its gap: how often the prober has sent packets again. */
   readonly index: number;
-  /** Number of pieces. */
+  /** Number of pieces. In an ack or a gap: the bytes that its receiver may have under way. */
   readonly count: number;
   readonly body: Uint8Array;
   /** Header and body. */
@@ -83,12 +83,14 @@ export const writeNotice = <N>(notice: N): Uint8Array => writePacket({ kind: 'no
 
 /** Returns a listener for a subject, which sorts what arrives into notices and packets of sessions. */
 export const packetListener =
-  <N>(noticed: (notice: N) => void, received?: (packet: Packet) => void) =>
+  <N>(noticed: (notice: N) => void, received?: (packet: Packet) => void, unreadable?: () => void) =>
   (bytes: Uint8Array): void => {
     const packet = readPacket(bytes);
-    if (packet?.kind !== 'notice') return packet && received?.(packet);
+    if (!packet) return unreadable?.();
+    if (packet.kind !== 'notice') return received?.(packet);
     const notice = readable<N>([packet.body]);
     if (notice) noticed(notice);
+    else unreadable?.();
   };
 
 /** Returns undefined for a message that cannot be read, such as one that a much newer Node has written. */

@@ -2,10 +2,17 @@ import { ArrayQueue } from '../../collections/array-queue.js';
 import type { BrokerStream, StreamFault } from '../../contract/broker.js';
 import type { Timers } from './timers.js';
 
-/** Bytes that a channel has under way. A server cuts off a client for which 64 MB wait. */
+/** Bytes that a channel has under way at most. */
 export const WINDOW_BYTES: number = 4 * 2 ** 20;
+/** For all channels to one receiver. A server cuts off a client for which 64 MB wait. */
+const RECEIVER_BYTES = 32 * 2 ** 20;
+const MIN_WINDOW_BYTES = 2 ** 15;
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 500;
+
+/** The window for each of so many senders to one receiver. It is a power of two, so that it seldom changes. */
+export const windowAmong = (senders: number): number =>
+  Math.max(MIN_WINDOW_BYTES, Math.min(WINDOW_BYTES, RECEIVER_BYTES / 2 ** Math.ceil(Math.log2(senders))));
 
 /** Keeps packets until they are confirmed, and sends them as far as the window allows. */
 export class SendWindow {
@@ -15,6 +22,8 @@ export class SendWindow {
   confirmed = 0;
   /** Bytes that are not confirmed, sent or not. */
   backlog = 0;
+  /** Bytes that may be under way. */
+  size: number = WINDOW_BYTES;
   private readonly waiting = new ArrayQueue<Uint8Array>();
   private readonly underWay = new Map<number, Uint8Array>();
   private bytesUnderWay = 0;
@@ -68,7 +77,7 @@ export class SendWindow {
   }
 
   private fill(): void {
-    while (this.transmit && this.waiting.size > 0 && this.bytesUnderWay < WINDOW_BYTES) {
+    while (this.transmit && this.waiting.size > 0 && this.bytesUnderWay < this.size) {
       const packet = this.waiting.take();
       this.underWay.set(this.sent, packet);
       this.bytesUnderWay += packet.length;

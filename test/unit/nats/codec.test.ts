@@ -1,5 +1,6 @@
+import { Serializer } from 'node:v8';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { decode, encode } from '../../../src/nats/protocol/codec.js';
 
 const copy = <V>(value: V): V => decode(encode(value)) as V;
@@ -54,4 +55,12 @@ describe('a value that travels to another machine', () => {
   ])('is refused if it has %s', (_what, part) => {
     expect(() => encode([{ part }, 1])).toThrow(expect.objectContaining({ name: 'DataCloneError' }));
   });
+});
+
+it('reads what a newer V8 has written', ({ onTestFinished }) => {
+  const header = vi.spyOn(Serializer.prototype, 'writeHeader').mockImplementation(function (this: Serializer) {
+    this.writeRawBytes(Uint8Array.of(255, 16));
+  });
+  onTestFinished(() => header.mockRestore());
+  expect(copy({ bytes: new ArrayBuffer(3) })).toEqual({ bytes: new ArrayBuffer(3) });
 });

@@ -1,0 +1,13 @@
+import { RearguardError } from '../../errors/error-classes.js';
+import { encode } from './codec.js';
+
+/** @throws RearguardError: this runtime cannot write messages. */
+export function checkRuntime(): void {
+  try {
+    encode(new Map());
+  } catch (cause) {
+    throw new RearguardError('rearguard/nats needs the Serializer of node:v8, which this runtime lacks: use Node', {
+      cause,
+    });
+  }
+}
