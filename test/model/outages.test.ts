@@ -1,5 +1,6 @@
-import { RunDeletedError } from 'rearguard/nats';
-import { describe, expect, it } from 'vitest';
+import { ConnectionError, RunDeletedError } from 'rearguard/nats';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { StreamStore } from '../../src/testing/nats/stream-store.js';
 import { blackout, chores, consume, type Fleet, pass, resultsOf, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 
@@ -61,4 +62,22 @@ describe('the host of one run', () => {
       how === 'deaf' ? { lose: blackout({ role: 'host', from: 500, ms: 30_000 }) } : {},
     ),
   );
+});
+
+it('a run ends if the server has lost a result that it had confirmed, and the next controller finishes it', () => {
+  const { append } = StreamStore.prototype;
+  let answers = 0;
+  const lossy = vi.spyOn(StreamStore.prototype, 'append').mockImplementation(function (this: StreamStore, ...request) {
+    return request[0].endsWith('RESULTS') && ++answers === 3 ? [undefined, 3] : append.apply(this, request);
+  });
+  onTestFinished(() => lossy.mockRestore());
+  return withFleet(async (fleet) => {
+    fleet.host();
+    const tasks = chores(5, { ms: 100 });
+    const first = fleet.run(tasks);
+    await pass(40_000);
+    expect(first.ending).toBeInstanceOf(ConnectionError);
+    expect(`${first.ending}`).toContain('lost messages of RG_pool_main_RESULTS');
+    expect([...first.results, ...(await resultsOf(fleet.run(tasks)))].sort()).toEqual(['0', '1', '2', '3', '4']);
+  });
 });

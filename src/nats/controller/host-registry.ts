@@ -135,8 +135,8 @@ export class HostRegistry {
     }
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
-    const { room, isStorageFull, details } = notice;
-    Object.assign(host, { room, isStorageFull, details, mayYield: true });
+    const { room, confirmed, isStorageFull, details } = notice;
+    Object.assign(host, { room, confirmed, isStorageFull, details, mayYield: true });
     this.config.changed(host);
   }
 

@@ -22,6 +22,8 @@ export class RemoteHost {
   isOverdue = false;
   /** Idle slots that the plan does not have while the host is silent. */
   withheld = 0;
+  /** Number of its packets that were confirmed to it, by its last heartbeat. */
+  confirmed = 0;
   isStorageFull = false;
   /** Slots that other controllers leave to this one. */
   room: number = Number.POSITIVE_INFINITY;

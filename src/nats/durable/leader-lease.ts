@@ -1,13 +1,11 @@
-import { ConnectionError, ReplacedError } from '../nats-errors.js';
+import { ReplacedError } from '../nats-errors.js';
 import { readPacket } from '../protocol/packet.js';
 import type { Lead } from './leader-election.js';
-import { RETRY_MS, type RunStore } from './run-store.js';
+import { LAG_MS, RETRY_MS, type RunStore } from './run-store.js';
 import { recordPackets, type StateRecord } from './state-record.js';
 
 /** Records that a snapshot has replaced are deleted when there are so many. */
 const PURGE_AFTER = 64;
-/** How long the stream may report fewer messages than it has confirmed: during an election a server may lag behind. */
-const LAG_MS = 30_000;
 
 /** Writes the records of the leader, one at a time. Each renews its lease. */
 export class LeaderLease {
@@ -105,10 +103,7 @@ export class LeaderLease {
       }
       if (info.last > this.last + 1) return replaced();
       if (info.last < this.last) this.behindSince ??= this.now;
-      if (this.now - (this.behindSince ?? this.now) > LAG_MS)
-        return store.failed(
-          new ConnectionError(`the server has lost messages of ${store.state.name} that it had confirmed`),
-        );
+      if (this.now - (this.behindSince ?? this.now) > LAG_MS) return store.lostMessages(store.state);
       if (info.last <= this.last) return missing();
       let isAnswered = false;
       const answer = (then: () => void): void => {

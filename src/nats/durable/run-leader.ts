@@ -8,7 +8,7 @@ import type { Lead } from './leader-election.js';
 import { LeaderLease } from './leader-lease.js';
 import type { ResumingSource } from './resuming-source.js';
 import type { RunJournal } from './run-journal.js';
-import type { RunStore } from './run-store.js';
+import { LAG_MS, type RunStore } from './run-store.js';
 import type { StateRecord } from './state-record.js';
 import { Takeover } from './takeover.js';
 
@@ -52,6 +52,8 @@ export class RunLeader {
   private next: (() => void)[] | undefined;
   private lastNews: Partial<StateRecord> | undefined;
   private fullMs = 0;
+  /** How long packets have been missing that the server has confirmed to hosts. */
+  private missingMs = 0;
 
   constructor(config: RunLeaderConfig) {
     const { store, lead, crew, journal, source } = config;
@@ -175,21 +177,28 @@ export class RunLeader {
     if (this.lease.isCertain) this.takeover?.waited(ms, (hostId) => this.registry?.hosts.has(hostId) ?? false);
     this.fullMs = this.isStorageFull ? this.fullMs + ms : 0;
     if (this.fullMs > 0) crew.engine.changed();
-    if (this.fullMs < store.options.storageTimeout) return this.inspect(this.found);
+    if (this.fullMs < store.options.storageTimeout) return this.inspect(this.found, ms);
     const message = `nothing could be stored for ${store.options.storageTimeout} ms`;
     store.fail(this.lease.isStorageFull ? store.state : store.results, { kind: 'full', message });
   }
 
   /** Looks whether the result stream is still what it was. */
-  private inspect({ created }: StreamInfo): void {
+  private inspect({ created }: StreamInfo, ms: number): void {
     const { store } = this.config;
     if (this.isInspecting) return;
     this.isInspecting = true;
+    const stored = Array.from(this.registry?.hosts.values() ?? [], ({ channel, confirmed }) => ({
+      channel,
+      confirmed,
+    }));
     store.info(store.results, (info) => {
       this.isInspecting = false;
       this.lease.heard();
       const isIntact = info?.created === created && info.first <= this.read + 1 + this.unread.length;
-      if (!isIntact) this.resultsAreGone();
+      if (!isIntact) return this.resultsAreGone();
+      if (stored.every(({ channel, confirmed }) => channel.received >= confirmed)) this.missingMs = 0;
+      else if (this.read >= info.last) this.missingMs += ms;
+      if (this.missingMs > LAG_MS) store.lostMessages(store.results);
     });
   }
 

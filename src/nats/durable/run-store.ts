@@ -5,6 +5,8 @@ import { streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 
 export const RETRY_MS = 50;
+/** How long a stream may report fewer messages than it has confirmed: during an election a server may lag behind. */
+export const LAG_MS = 30_000;
 /** How long a server may be unable to create a stream. */
 const SETUP_MS = 30_000;
 /** Of `storageBytes`, for each stream. Servers have round limits: a half could use one up, and leave the next stream nothing. */
@@ -75,6 +77,10 @@ export class RunStore {
     this.failed(
       new RunDeletedError(`the stream ${name} was deleted or purged while its run was going on: start the run again`),
     );
+  }
+
+  lostMessages({ name }: BrokerStream): void {
+    this.failed(new ConnectionError(`the server has lost messages of ${name} that it had confirmed`));
   }
 
   private orAgain<V>(stream: BrokerStream, done: (value: V | undefined) => void, again: () => void): Reply<V> {

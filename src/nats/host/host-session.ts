@@ -251,8 +251,9 @@ export class HostSession implements Tenant {
 
   private beat(): void {
     const { id: session, room, isFull: isStorageFull } = this;
+    const { confirmed } = this.channel;
     this.toldRoom = room;
-    this.notify({ type: 'heartbeat', session, room, isStorageFull, details: this.host.details() });
+    this.notify({ type: 'heartbeat', session, room, confirmed, isStorageFull, details: this.host.details() });
   }
 
   private tick(): void {

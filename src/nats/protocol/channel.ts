@@ -33,6 +33,8 @@ export interface ChannelConfig<In> {
  * says whether it has all that came before.
  */
 export class Channel<Out, In> {
+  /** Number of packets that have come, without a gap. */
+  received = 0;
   private readonly config: ChannelConfig<In>;
   private readonly window = new SendWindow((packet) => this.config.broker.free?.(packet));
   private readonly reassembler = new Reassembler();
@@ -44,7 +46,6 @@ export class Channel<Out, In> {
   private readonly early = new Map<number, readonly [Packet, number]>();
   /** The packets of the message that is being put together. */
   private readonly assembling: Uint8Array[] = [];
-  private received = 0;
   private unacknowledgedBytes = 0;
   /** The window that the other end is to keep. */
   private receiveWindow = WINDOW_BYTES;
@@ -63,6 +64,11 @@ export class Channel<Out, In> {
   /** Bytes that were given to `send` and are not confirmed. */
   get backlog(): number {
     return this.window.backlog + this.outboxBytes;
+  }
+
+  /** Number of packets that have arrived, or are stored. */
+  get confirmed(): number {
+    return this.window.confirmed;
   }
 
   /** Position in the stream of the oldest packet whose message was not passed on yet. */

@@ -68,6 +68,8 @@ export interface Heartbeat {
   readonly session: string;
   /** Slots that other controllers leave to this one. */
   readonly room: number;
+  /** Number of its packets that have arrived, or are stored. */
+  readonly confirmed: number;
   readonly isStorageFull: boolean;
   readonly details: HostDetails;
 }

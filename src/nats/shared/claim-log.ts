@@ -156,17 +156,24 @@ export class ClaimLog<S extends { readonly type: string; readonly bytes?: Uint8A
   }
 
   private append(): void {
-    const { pending } = this;
+    const { pending, position } = this;
     if (!pending) return;
-    this.link?.stream.append(pending.packet, undefined, (...[fault]) => {
+    this.link?.stream.append(pending.packet, undefined, (...[fault, sequence]) => {
       pending.isStored = !fault;
-      if (!fault || this.pending !== pending) return;
+      if (this.pending !== pending) return;
+      if (!fault) return sequence <= position ? this.startOver() : undefined;
       if (fault.kind === 'full') {
         this.purge(this.position + 1);
         this.reader.overflow();
       }
       this.retry(fault);
     });
+  }
+
+  /** The server has lost entries that were read, as after a power loss. The reader would pass over as many new ones. */
+  private startOver(): void {
+    this.created = undefined;
+    this.open();
   }
 
   private retry(fault: StreamFault): void {

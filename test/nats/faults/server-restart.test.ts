@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { natsPool, openNatsPool, RunDeletedError } from 'rearguard/nats';
 import { firstValueFrom, NEVER, startWith } from 'rxjs';
@@ -70,6 +70,22 @@ it('a server that comes back without its storage is not taken for one that is st
   await server().start();
   expect(await end).toBeInstanceOf(RunDeletedError);
   await expect(host.closed).rejects.toBeInstanceOf(RunDeletedError);
+});
+
+it('shared limits go on if the server comes back with older storage, as after a power loss', async () => {
+  const calls = openNatsPool({ ...hosted(server().url).pool, shared: { concurrency: 1 } });
+  const [store, older] = [join(server().folder, 'store'), join(server().folder, 'older')];
+  await calls.run(1);
+  await server().kill();
+  cpSync(store, older, { recursive: true });
+  await server().start();
+  await calls.map(numbers(50));
+  await server().kill();
+  rmSync(store, { recursive: true });
+  renameSync(older, store);
+  await server().start();
+  expect(await calls.run(7)).toBe(7);
+  await calls.close();
 });
 
 it('an ackWait in which signs of life cannot come is refused', () => {
