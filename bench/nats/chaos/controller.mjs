@@ -5,10 +5,17 @@ import { natsPool } from '../../../dist/node/nats.js';
 import { optionsOf, taskOf } from './workload.mjs';
 
 const settings = JSON.parse(process.argv[2]);
-const { url, tasks, bytes, life, results, calm } = settings;
+const { url, tasks, bytes, life, results, dispatch, calm } = settings;
 
 const ballast = 'x'.repeat(bytes);
 const record = (outcome) => appendFileSync(results, `${life} ${outcome}\n`);
+const options = optionsOf(settings);
+
+function recordedPriority(task) {
+  // By then it is in the queue.
+  setImmediate(() => appendFileSync(dispatch, `${life} queued ${task.id}\n`));
+  return options.priority(task);
+}
 
 const pool$ = natsPool({
   connection: url,
@@ -18,7 +25,8 @@ const pool$ = natsPool({
     // The run must not be over before the last kill.
     while (!existsSync(calm)) await pause(20);
   },
-  ...optionsOf(settings),
+  ...options,
+  priority: options.priority && recordedPriority,
   deadLetters: { next: ({ task }) => record(`${task.id}/failed`) },
   // Every kill may hit the same task.
   maxAttempts: settings.kills + 3,
@@ -26,6 +34,14 @@ const pool$ = natsPool({
   resultCapacity: 100,
   ackWait: 1_500,
   leaseTimeout: 500,
+});
+pool$.observe({
+  started(_, sent) {
+    // This clock is the same in all processes.
+    const ms = Number(process.hrtime.bigint()) / 1e6;
+    for (const { value, queuedAt } of sent)
+      appendFileSync(dispatch, `${life} sent ${value.id} ${value.key} ${ms} ${queuedAt}\n`);
+  },
 });
 let status;
 pool$.status$.subscribe((now) => {

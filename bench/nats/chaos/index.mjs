@@ -15,6 +15,8 @@ const COLUMNS = [
   'duplicates',
   'out of order',
   'two of a key',
+  'over a rate',
+  'against priority',
   'repeated after a kill',
 ];
 
@@ -45,7 +47,9 @@ async function main() {
     note('');
     if (run.complaints.length > 0) bad++;
     const { struck, seconds, found, again, complaints } = run;
-    const counts = [found.lost, found.doubled, found.misordered, found.overlapping].map(({ length }) => length);
+    const counts = [found.lost, found.doubled, found.misordered, found.overlapping, found.early, found.outranked].map(
+      ({ length }) => length,
+    );
     const row = aligned([each, struck, seconds.toFixed(1), ...counts, again]);
     console.log(`${row}  ${complaints.length === 0 ? 'passed' : 'FAILED'}`);
     for (const complaint of complaints) console.log(`  → ${complaint}`);

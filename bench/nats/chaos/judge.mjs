@@ -1,11 +1,12 @@
 // Checks a run from the lines that its processes wrote.
+import { judgeDispatch } from './judge-dispatch.mjs';
 import { isOrdered, outcomesOf, taskOf } from './workload.mjs';
 
 /**
  * `complaints` is empty if every promise was kept.
  * `again` counts outcomes that a later controller received again. That is allowed for the last ones before a kill.
  */
-export function judge(settings, { results, attempts, status }) {
+export function judge(settings, { results, attempts, dispatch, status }) {
   const expected = new Set(Array.from({ length: settings.tasks }, (_, n) => outcomesOf(taskOf(n, settings))).flat());
   const lives = [];
   for (const [life, outcome] of results.map((line) => line.split(' '))) {
@@ -23,6 +24,7 @@ export function judge(settings, { results, attempts, status }) {
       ...keys.overtaken,
     ],
     overlapping: keys.overlapping,
+    ...judgeDispatch(settings, dispatch),
   };
   const complaints = Object.entries(found)
     .filter(([, list]) => list.length > 0)

@@ -17,15 +17,17 @@ const HANG_MS = 30_000;
 export async function runSeed(settings) {
   const { seed, tasks, kills } = settings;
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-chaos-'));
-  const [results, attempts, calm] = ['results', 'attempts', 'calm'].map((name) => join(folder, name));
-  for (const file of [results, attempts]) writeFileSync(file, '');
+  const [results, attempts, dispatch, calm] = ['results', 'attempts', 'dispatch', 'calm'].map((name) =>
+    join(folder, name),
+  );
+  for (const file of [results, attempts, dispatch]) writeFileSync(file, '');
   const server = await startNatsServer();
   const world = { controller: undefined, hosts: [], lives: 0, hostsStarted: 0, failures: [] };
   const over = withResolvers();
   const startedAt = performance.now();
 
   const startController = async () => {
-    const given = { ...settings, url: server.url, life: world.lives++, results, calm };
+    const given = { ...settings, url: server.url, life: world.lives++, results, dispatch, calm };
     world.controller = await startHost(CONTROLLER, given, (message) => {
       if (message.failed || message.complete) over.resolve(message);
     });
@@ -73,6 +75,7 @@ export async function runSeed(settings) {
     const { complaints, ...facts } = judge(settings, {
       results: linesOf(results),
       attempts: linesOf(attempts),
+      dispatch: linesOf(dispatch),
       status: end.status,
     });
     if (end.failed) complaints.push(end.failed);

@@ -27,7 +27,7 @@ export function optionsOf(settings) {
   const options = {
     order: isOrdered(settings) ? { ordered: true } : { priority: ({ id }) => Number.parseInt(id, 10) % 3 },
     key: { key: ({ key }) => key, perKey: { concurrency: 1, rate: { limit: 5, perMs: 100 } } },
-    rate: { rate: { limit: 50, perMs: 100 } },
+    rate: { rate: { limit: 25, perMs: 100 } },
     retry: { retry },
     timeout: { retry, timeout: ({ hangsOnce }) => (hangsOnce ? 200 + 3 * settings.ms : 60_000) },
   };
