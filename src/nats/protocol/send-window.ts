@@ -6,7 +6,7 @@ import type { Timers } from './timers.js';
 export const WINDOW_BYTES: number = 4 * 2 ** 20;
 /** For all channels to one receiver. A server cuts off a client for which 64 MB wait. */
 const RECEIVER_BYTES = 32 * 2 ** 20;
-const MIN_WINDOW_BYTES = 2 ** 15;
+export const MIN_WINDOW_BYTES: number = 2 ** 15;
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 500;
 
@@ -25,7 +25,8 @@ export class SendWindow {
   /** Bytes that may be under way. */
   size: number = WINDOW_BYTES;
   private readonly waiting = new ArrayQueue<Uint8Array>();
-  private readonly underWay = new Map<number, Uint8Array>();
+  /** The packets from `confirmed` to `sent`. One that is confirmed before its turn leaves a gap. */
+  private readonly underWay = new ArrayQueue<Uint8Array | undefined>();
   private bytesUnderWay = 0;
   private readonly waiters = new ArrayQueue<{ readonly until: number; done(): void }>();
   private transmit: Transmit | undefined;
@@ -50,19 +51,23 @@ export class SendWindow {
   }
 
   confirm(sequence: number): void {
-    const packet = this.underWay.get(sequence);
-    const bytes = packet?.length ?? 0;
-    if (packet) this.free?.(packet);
-    this.underWay.delete(sequence);
+    const packet = this.underWay.at(sequence - this.confirmed);
+    if (!packet) return;
+    const bytes = packet.length;
+    this.free?.(packet);
+    this.underWay.set(sequence - this.confirmed, undefined);
     this.bytesUnderWay -= bytes;
     this.backlog -= bytes;
-    while (this.confirmed < this.sent && !this.underWay.has(this.confirmed)) this.confirmed++;
+    for (; this.confirmed < this.sent && !this.underWay.peek(); this.confirmed++) this.underWay.take();
     this.fill();
     while ((this.waiters.peek()?.until ?? Number.POSITIVE_INFINITY) <= this.confirmed) this.waiters.take().done();
   }
 
   resend(): void {
-    for (const [sequence, packet] of this.underWay) this.transmit?.(packet, sequence);
+    for (let sequence = this.confirmed; sequence < this.sent; sequence++) {
+      const packet = this.underWay.at(sequence - this.confirmed);
+      if (packet) this.transmit?.(packet, sequence);
+    }
   }
 
   /** Calls `done` when all packets so far are confirmed. */
@@ -79,7 +84,7 @@ export class SendWindow {
   private fill(): void {
     while (this.transmit && this.waiting.size > 0 && this.bytesUnderWay < this.size) {
       const packet = this.waiting.take();
-      this.underWay.set(this.sent, packet);
+      this.underWay.push(packet);
       this.bytesUnderWay += packet.length;
       this.transmit(packet, this.sent++);
     }
