@@ -100,3 +100,20 @@ it('misses no hot value of a scheduler function while it connects', () =>
     tasks$.complete();
     expect(await resultsOf(run)).toEqual(['early']);
   }));
+
+it('a waiting controller cleans up after a leader that died at the very end, so the next run is a new one', () =>
+  withFleet(
+    async (fleet) => {
+      fleet.host();
+      const tasks = chores(1, { ms: 1_000 });
+      const leader = fleet.run(tasks);
+      await pass(500);
+      const standby = fleet.run(tasks);
+      while (leader.results.length === 0) await pass(1);
+      await pass(60);
+      leader.kill();
+      expect(await resultsOf(standby)).toEqual([]);
+      expect(await resultsOf(fleet.run(tasks))).toEqual(['0']);
+    },
+    { delay: 20 },
+  ));

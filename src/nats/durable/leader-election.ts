@@ -152,13 +152,25 @@ export class LeaderElection {
     });
   }
 
-  private ended({ ending, standbys }: StateRecord, sequence: number): void {
+  private ended({ ending, standbys, leaseMs }: StateRecord, sequence: number): void {
     const hasWaited = standbys.includes(this.id) || (!ending?.error && sequence > (this.found?.last ?? 0));
     if (!hasWaited) return;
     this.stop();
-    if (!ending?.error) return this.events.completed();
+    // Longer than a new controller waits, so that the two do not delete at the same time.
+    const patienceMs = 2 * leaseMs;
+    if (!ending?.error) return this.awaitCleanUp(patienceMs, this.events.completed);
     const cause = decodeError(ending.error);
     const message = `the run has ended early in the controller that led it: ${describeThrown(cause)}`;
     this.store.failed(new RunEndedError(message, { cause }));
+  }
+
+  /** Deletes the streams if the leader has not after `ms`. The next run would take their ending for its own. */
+  private awaitCleanUp(ms: number, done: () => void): void {
+    const { store } = this;
+    const { created } = this.found as StreamInfo;
+    if (ms <= 0) return store.delete(created, done);
+    store.info(store.state, (info) =>
+      info?.created === created ? store.timers.after(RETRY_MS, () => this.awaitCleanUp(ms - RETRY_MS, done)) : done(),
+    );
   }
 }
