@@ -4,8 +4,10 @@ import { describeThrown } from '../../errors/describe-thrown.js';
 import { Channel } from '../protocol/channel.js';
 import type { ControllerNotice, HostNotice, LogMessage, Parting, Terms, UpMessage } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
+import { serverCheck, silenceAfterOutage } from '../protocol/silence.js';
 import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
+import { versionWarning } from '../protocol/version-warning.js';
 import { RemoteHost } from './remote-host.js';
 
 /** So many ended sessions are remembered, so that a late packet does not begin one again. */
@@ -47,10 +49,12 @@ export class HostRegistry {
     const listener = packetListener<HostNotice>(
       (notice) => this.noticed(notice),
       (packet) => this.receive(packet, 0),
+      versionWarning(pool),
     );
     broker.subscribe(allControllers(pool), listener);
     broker.subscribe(oneController(pool, terms.controller), listener);
-    this.timers.every(terms.heartbeatMs, () => this.tick());
+    const hasServer = serverCheck(broker);
+    this.timers.every(terms.heartbeatMs, () => this.tick(hasServer()));
     this.announce();
   }
 
@@ -60,8 +64,7 @@ export class HostRegistry {
   }
 
   reconnected(): void {
-    // Hosts need time to reconnect, too.
-    for (const host of this.hosts.values()) host.silentMs = 0;
+    for (const host of this.hosts.values()) host.silentMs = silenceAfterOutage(this.config.terms.ackWait);
     this.announce();
   }
 
@@ -132,15 +135,16 @@ export class HostRegistry {
     }
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
-    const { room, isStorageFull, details } = notice;
-    Object.assign(host, { room, isStorageFull, details, mayYield: true });
+    const { room, confirmed, isStorageFull, details } = notice;
+    Object.assign(host, { room, confirmed, isStorageFull, details, mayYield: true });
     this.config.changed(host);
   }
 
   private heardFrom(session: string, isStored: boolean): RemoteHost | undefined {
     const host = this.sessions.get(session) ?? this.begin(session, isStored);
     if (!host) return undefined;
-    host.silentMs = 0;
+    // What was stored before an outage does not show that the host is back.
+    host.silentMs = isStored ? Math.min(0, host.silentMs) : 0;
     if (host.isOverdue) this.setOverdue(host, false);
     if (host.withheld > 0) this.config.trusted(host);
     return host;
@@ -167,7 +171,13 @@ export class HostRegistry {
     channel.open();
     this.sessions.set(session, host);
     this.hosts.set(hostId, host);
+    this.shareWindow();
     return host;
+  }
+
+  private shareWindow(): void {
+    // Stored answers come through one reader, with the flow control of the server.
+    if (!this.config.terms.run) for (const { channel } of this.hosts.values()) channel.shareAmong(this.hosts.size);
   }
 
   private setOverdue(host: RemoteHost, isOverdue: boolean): void {
@@ -176,10 +186,11 @@ export class HostRegistry {
     this.config.changed(host);
   }
 
-  private tick(): void {
+  private tick(hasServer: boolean): void {
     const { terms, hostTimeout, canJudge } = this.config;
     this.announce();
-    if (!this.farewell && !canJudge()) return;
+    this.shareWindow();
+    if (!this.farewell && !(hasServer && canJudge())) return;
     for (const host of [...this.hosts.values()]) {
       host.silentMs += terms.heartbeatMs;
       if (host.silentMs >= Math.min(hostTimeout, terms.ackWait / 2)) this.config.doubted(host);

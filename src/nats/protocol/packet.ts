@@ -25,7 +25,7 @@ export interface Packet {
   readonly ack: number;
   /** Position of a piece, from 0. In a probe and its gap: how often the prober has sent packets again. */
   readonly index: number;
-  /** Number of pieces. */
+  /** Number of pieces. In an ack or a gap: the bytes that its receiver may have under way. */
   readonly count: number;
   readonly body: Uint8Array;
   /** Header and body. */
@@ -83,14 +83,17 @@ export const writeNotice = <N>(notice: N): Uint8Array => writePacket({ kind: 'no
 export function packetListener<N>(
   noticed: (notice: N) => void,
   received?: (packet: Packet) => void,
+  unreadable?: () => void,
 ): (bytes: Uint8Array) => void {
   const codec = new MessageCodec();
   const sessions = new TextCache();
   return (bytes) => {
     const packet = readPacket(bytes, sessions);
-    if (packet?.kind !== 'notice') return packet && received?.(packet);
+    if (!packet) return unreadable?.();
+    if (packet.kind !== 'notice') return received?.(packet);
     const notice = codec.tryRead<N>([packet.body]);
     if (notice) noticed(notice);
+    else unreadable?.();
   };
 }
 
