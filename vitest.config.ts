@@ -77,7 +77,10 @@ function model() {
   // The explorer throws most of its copies away at once.
   const execArgv = ['--max-semi-space-size=64'];
   if (!LANE) return { ...rest, test };
-  return { ...rest, test: { ...test, ...(LANE === 'background' ? { include: explorer, execArgv } : { exclude: explorer }) } };
+  return {
+    ...rest,
+    test: { ...test, ...(LANE === 'background' ? { include: explorer, execArgv } : { exclude: explorer }) },
+  };
 }
 
 /** Tests of these folders replace modules, or watch for errors that nobody handles. */

@@ -3,7 +3,8 @@ import { fork } from 'node:child_process';
 import { mortally, tie } from '../../scripts/nats-server.mjs';
 
 export async function startHost(file, settings, onMessage = () => undefined) {
-  const [execPath, ...execArgv] = [...mortally(), process.execPath];
+  // The chaos has a short `ackWait` on purpose.
+  const [execPath, ...execArgv] = [...mortally(), process.execPath, '--disable-warning=REARGUARD_ACK_WAIT'];
   const child = fork(file, [JSON.stringify(settings)], {
     execPath,
     execArgv,

@@ -26,7 +26,7 @@ const OPTIONS = {
   runs: { type: 'string', default: '3' },
   ms: { type: 'string', default: '1000' },
   delay: { type: 'string', default: '0' },
-  'ack-wait': { type: 'string', default: '2000' },
+  'ack-wait': { type: 'string', default: '3000' },
 };
 
 export async function nats(args) {

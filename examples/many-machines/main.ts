@@ -36,7 +36,7 @@ async function takeCensus({ root, hosts: count, workers, kill }: ManyMachinesOpt
     name: 'census',
     scheduler: (from) => filesFrom(from, root, notes),
     queueCapacity: 1024,
-    ackWait: 2_000,
+    ackWait: 3_000,
     deadLetters: { next: ({ task, error }) => unread.push({ path: task, error: error.cause ?? error }) },
     signal: interrupt.signal,
   });

@@ -30,7 +30,7 @@ export interface ControllerOptions<T = unknown>
   readonly queueCapacity?: number | undefined;
   /** With `capture`, `logs$` emits what the workers print on hosts that have `logs: 'capture'`, too. Default `ignore`. */
   readonly logs?: 'capture' | 'ignore' | undefined;
-  /** Milliseconds of silence after which the tasks of a host go to others, and a host gives up the calls of a controller, from 500. Time without a server does not count. Default 10,000. */
+  /** Milliseconds of silence after which the tasks of a host go to others, and a host gives up the calls of a controller, from 500. Below 3,000 it gives the warning `REARGUARD_ACK_WAIT`, because a reconnection can take that long. Time without a server does not count. Default 10,000. */
   readonly ackWait?: number | undefined;
   /** Milliseconds of silence after which `quorum$` and `status$` show a host as lost, and it gets no more tasks, from 500. It keeps its tasks until `ackWait`. Default 3,000. */
   readonly hostTimeout?: number | undefined;

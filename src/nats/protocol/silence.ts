@@ -1,7 +1,17 @@
+import { warnOnce } from '#platform';
 import type { Broker } from '../../contract/broker.js';
 
 /** After an outage the other side may be back so much later: by default, the NATS client tries every two seconds. */
 const RECONNECT_MS = 3_000;
+
+export function warnOfShortAckWait(ackWait: number): void {
+  if (ackWait >= RECONNECT_MS) return;
+  warnOnce(
+    'REARGUARD_ACK_WAIT',
+    () =>
+      `ackWait is ${ackWait} ms, so a host that only has to reconnect may be taken for dead, and its tasks run again: give at least ${RECONNECT_MS}`,
+  );
+}
 
 /** Where the silence of the other side begins after a reconnection, so that a short `ackWait` leaves it time, too. */
 export const silenceAfterOutage = (ackWait: number): number => Math.min(0, ackWait - RECONNECT_MS);
