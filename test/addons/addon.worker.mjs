@@ -70,11 +70,12 @@ const CALLS = {
   },
 };
 
-let call;
+let begin;
 
-/** `call` begins the call of an add-on and answers while it runs. `wait` waits for its end. */
+/** Loads an add-on and prepares its call. A later task makes the call, and waits for the result if told to. */
 export default exposeSolver(async ({ addon, action }) => {
-  if (action === 'call') call = (await CALLS[addon]())().catch(() => undefined);
-  if (action === 'wait') await call;
+  if (addon) begin = await CALLS[addon]();
+  if (action === 'call and wait') await begin();
+  else if (action === 'call') begin().catch(() => undefined);
   return 'answers';
 });

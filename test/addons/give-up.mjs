@@ -9,12 +9,13 @@ let lingering = 0;
 pool.quorum$.pipe(switchMap(() => pool.status$)).subscribe((status) => {
   lingering = Math.max(lingering, status.lingering ?? 0);
 });
-// The time limit begins only when the native call runs: to prepare it can take longer.
-await pool.run({ addon, action: 'call' });
+// To load the add-on can take longer than the time limit.
+await pool.run({ addon });
 let error;
 let next;
-if (how === 'time-out') {
-  error = await pool.run({ action: 'wait' }, { timeout: 10 }).catch(({ name }) => name);
+if (how === 'close') await pool.run({ action: 'call' });
+else {
+  error = await pool.run({ action: 'call and wait' }, { timeout: 200 }).catch(({ name }) => name);
   next = await pool.run({});
 }
 const { lostWorkers } = await firstValueFrom(pool.status$);

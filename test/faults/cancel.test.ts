@@ -94,6 +94,8 @@ it('terminate() ends everything, however often it is said, and close() after it 
   await held.arrived(2);
   const stream = all(pool.solve(echoes(1_000)));
   const settled = Promise.allSettled([...calls, stream]);
+  // On a busy machine, the tasks are pulled in several turns.
+  await until(pool.status$, ({ pulled }) => pulled === 1_002);
   await Promise.all([pool.terminate(reason), pool.terminate(new Error('again')), pool.close()]);
   expect(await settled).toEqual(Array(3).fill({ status: 'rejected', reason }));
   await pool.terminate();
