@@ -57,9 +57,10 @@ export interface StreamFault {
    * - `missing`: the server says that there is no such stream. `append` cannot tell this from `unavailable`.
    * - `full`: the stream or the server has no room.
    * - `conflict`: the last message of the stream is not the expected one.
+   * - `damaged`: the server has lost the files of the stream. It takes nothing until it is created again.
    * - `refused`: another try cannot help, as with a missing permission.
    */
-  readonly kind: 'unavailable' | 'missing' | 'full' | 'conflict' | 'refused';
+  readonly kind: 'unavailable' | 'missing' | 'full' | 'conflict' | 'damaged' | 'refused';
   readonly message: string;
 }
 

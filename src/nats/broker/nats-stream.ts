@@ -1,11 +1,17 @@
 import { headers } from '#nats-client';
-import type { BrokerStream, Reply, StreamInfo } from '../../contract/broker.js';
+import type { BrokerStream, Reply, StreamFault, StreamInfo } from '../../contract/broker.js';
 import type { JetStreamRequests } from './jetstream-requests.js';
 
 interface InfoAnswer {
   readonly created: string;
+  readonly cluster?: { readonly name?: string };
   readonly config: { readonly max_bytes: number };
-  readonly state: { readonly first_seq: number; readonly last_seq: number; readonly consumer_count: number };
+  readonly state: {
+    readonly first_seq: number;
+    readonly last_seq: number;
+    readonly last_ts: string;
+    readonly consumer_count: number;
+  };
 }
 
 const infoOf = ({ created, config, state }: InfoAnswer): StreamInfo => ({
@@ -15,6 +21,16 @@ const infoOf = ({ created, config, state }: InfoAnswer): StreamInfo => ({
   maxBytes: config.max_bytes,
   readers: state.consumer_count,
 });
+
+/**
+ * A stream that is created while its namesake is being deleted can take over the files of that one, and lose them a
+ * moment later. Its messages are then older than itself. In a cluster that proves nothing, because clocks differ.
+ */
+const hasOldMessages = ({ created, cluster, state }: InfoAnswer): boolean =>
+  // Without their Z, times in UTC compare as texts, to the nanosecond.
+  !cluster?.name && state.last_seq > 0 && state.last_ts.slice(0, -1) < created.slice(0, -1);
+
+const BEING_DELETED: StreamFault = { kind: 'unavailable', message: 'an earlier stream of this name is being deleted' };
 
 const mapped =
   <A, V>(reply: Reply<V>, map: (answer: A) => V): Reply<A> =>
@@ -27,6 +43,9 @@ const nothing = (): undefined => undefined;
 export function natsStream(requests: JetStreamRequests, name: string, subject: string): Omit<BrokerStream, 'follow'> {
   const info: BrokerStream['info'] = (reply) => requests.call(`STREAM.INFO.${name}`, undefined, mapped(reply, infoOf));
 
+  const remove: BrokerStream['delete'] = (reply) =>
+    requests.call(`STREAM.DELETE.${name}`, undefined, mapped(reply, nothing));
+
   const add: BrokerStream['create'] = ({ replicas, maxBytes }, reply) => {
     const config = {
       name,
@@ -38,7 +57,7 @@ export function natsStream(requests: JetStreamRequests, name: string, subject: s
       num_replicas: replicas,
     };
     requests.call<InfoAnswer>(`STREAM.CREATE.${name}`, config, (...[fault, answer]) => {
-      if (!fault) return reply(undefined, infoOf(answer));
+      if (!fault) return hasOldMessages(answer) ? remove(() => reply(BEING_DELETED)) : reply(undefined, infoOf(answer));
       if (fault.kind === 'unavailable') return reply(fault);
       // Somebody else may have been faster, and has taken the name or the room.
       const failure = fault.kind === 'conflict' ? { ...fault, kind: 'unavailable' as const } : fault;
@@ -67,6 +86,6 @@ export function natsStream(requests: JetStreamRequests, name: string, subject: s
       if (before <= 1) info(mapped(reply, nothing));
       else requests.call(`STREAM.PURGE.${name}`, { seq: before }, mapped(reply, nothing));
     },
-    delete: (reply) => requests.call(`STREAM.DELETE.${name}`, undefined, mapped(reply, nothing)),
+    delete: remove,
   };
 }

@@ -29,6 +29,7 @@ const KINDS: Readonly<Record<number, StreamFault['kind']>> = {
 const NOT_ENABLED = [10039, 10076];
 /** These share their codes with passing faults, such as that of a server that shuts down. */
 const NO_ROOM = /maximum bytes|insufficient storage|no space left|message to+ large/i;
+const NO_FILES = /msg block.*no such file/i;
 
 /** @param hasSucceeded - whether JetStream has worked before. A server that shuts down says that it is not enabled. */
 export function faultOf(
@@ -36,6 +37,7 @@ export function faultOf(
   hasSucceeded: boolean,
 ): StreamFault {
   if (NO_ROOM.test(message)) return { kind: 'full', message };
+  if (NO_FILES.test(message)) return { kind: 'damaged', message };
   if (NOT_ENABLED.includes(reason) && !hasSucceeded) return { kind: 'refused', message };
   return { kind: KINDS[reason] ?? (code === 429 || code >= 500 ? 'unavailable' : 'refused'), message };
 }

@@ -6,7 +6,7 @@ import { decode } from '../protocol/codec.js';
 import { Reassembler, readPacket, writeNotice } from '../protocol/packet.js';
 import { standbys } from '../protocol/subjects.js';
 import { RunLedger } from './run-ledger.js';
-import { RETRY_MS, type RunStore } from './run-store.js';
+import { LAG_MS, RETRY_MS, type RunStore } from './run-store.js';
 import { recordPackets, type StateRecord } from './state-record.js';
 
 const POLLS_PER_LEASE = 8;
@@ -98,6 +98,7 @@ export class LeaderElection {
     }
     const isEmpty = info.first === 0 || info.first > info.last;
     const isRead = isEmpty || this.read >= info.last;
+    if (!isRead && this.silentMs > (record?.leaseMs ?? 0) + LAG_MS) return store.stateIsBroken('cannot be read');
     const isFree = info.last === 0 || (isRead && this.silentMs >= (record?.leaseMs ?? leaseTimeout));
     if (!isFree) {
       if (!record?.standbys.includes(this.id)) store.broker.publish(standbys(name, run), writeNotice(this.id));
@@ -105,8 +106,12 @@ export class LeaderElection {
     }
     if (!record?.ending) return this.claim(info);
     // The last leader died before it had cleaned up.
+    this.clear(info, record.ending.error ? events.cleared : events.completed);
+  }
+
+  private clear({ created }: StreamInfo, done: () => void): void {
     this.stop();
-    store.delete(info.created, record.ending.error ? events.cleared : events.completed);
+    this.store.delete(created, done);
   }
 
   private claim(info: StreamInfo): void {
@@ -116,11 +121,12 @@ export class LeaderElection {
     const record = { runId, epoch: epoch + 1, leaseMs: store.options.leaseTimeout, standbys: others };
     const [packet] = recordPackets(record, id, info.last, store.broker.maxMessageBytes);
     this.claimedAt ??= store.connector.clock.now();
-    store.state.append(packet as Uint8Array, info.last, (...[fault, sequence]) => {
+    store.appendState(packet as Uint8Array, info.last, (...[fault, sequence]) => {
       if (this.isOver) return;
       if (!fault) this.win(record, sequence);
       else if (fault.kind === 'full' && info.last === 0) store.state.delete(() => store.fail(store.state, fault));
       else if (fault.kind === 'full' || fault.kind === 'refused') store.fail(store.state, fault);
+      else if (fault.kind === 'damaged') this.clear(info, this.events.cleared);
       // If only the reply was lost, the claim is read back.
       else this.poll(RETRY_MS / 5);
     });

@@ -77,7 +77,7 @@ export class LeaderLease {
       done();
     };
     const attempt = (): void =>
-      store.state.append(packet, this.last, (...[fault]) => {
+      store.appendState(packet, this.last, (...[fault]) => {
         this.isStorageFull = fault?.kind === 'full';
         if (this.isStorageFull) this.purge();
         if (!fault) stored();

@@ -9,6 +9,8 @@ export const RETRY_MS = 50;
 export const LAG_MS = 30_000;
 /** How long a server may be unable to create a stream. */
 const SETUP_MS = 30_000;
+/** A request that took longer has waited for this process, too. */
+const MAX_REQUEST_MS = 2_000;
 /** Of `storageBytes`, for each stream. Servers have round limits: a half could use one up, and leave the next stream nothing. */
 const SHARE = 0.45;
 const MIN_STREAM_BYTES = 2 ** 16;
@@ -24,6 +26,8 @@ export class RunStore {
   /** What hosts have answered. */
   readonly results: BrokerStream;
   readonly failed: (error: unknown) => void;
+  /** How long records have been tried in vain. Time without a server does not count. */
+  private unstoredMs = 0;
 
   constructor(broker: Broker, connector: Connector, options: CheckedRun, failed: (error: unknown) => void) {
     this.broker = broker;
@@ -55,6 +59,24 @@ export class RunStore {
   /** Answers with undefined if the stream does not exist. */
   info(stream: BrokerStream, done: (info: StreamInfo | undefined) => void): void {
     stream.info(this.orAgain(stream, done, () => this.info(stream, done)));
+  }
+
+  /** Appends to the state. Before another try, wait for `info`: then only a broken stream fails again and again. */
+  appendState(packet: Uint8Array, after: number, reply: Reply<number>): void {
+    const { clock } = this.connector;
+    const beganAt = clock.now();
+    this.state.append(packet, after, (...answer) => {
+      const kind = answer[0]?.kind;
+      const ms = RETRY_MS + Math.min(clock.now() - beganAt, MAX_REQUEST_MS);
+      this.unstoredMs = kind === 'unavailable' || kind === 'damaged' ? this.unstoredMs + ms : 0;
+      if (this.unstoredMs > 2 * LAG_MS) this.stateIsBroken('takes no messages');
+      else reply(...answer);
+    });
+  }
+
+  stateIsBroken(symptom: string): void {
+    const message = `it ${symptom}, although the server answers: look for errors of the disk in its log`;
+    this.fail(this.state, { kind: 'damaged', message });
   }
 
   /** Deletes both streams, unless they belong to a later run by now. The state is last: it says what is left over. */
