@@ -5,15 +5,15 @@ import { exposeSolver } from '../../dist/node/worker.js';
 
 const temporaryFolder = () => mkdtempSync(join(tmpdir(), 'addon-'));
 
-/** For each add-on, a call that takes a second or more. */
+/** For each add-on, a call that takes seconds. */
 const CALLS = {
   bcrypt: async () => {
     const { default: bcrypt } = await import('bcrypt');
-    return () => bcrypt.hash('text', 15);
+    return () => bcrypt.hash('text', 16);
   },
   sharp: async () => {
     const { default: sharp } = await import('sharp');
-    const image = { create: { width: 5000, height: 5000, channels: 3, background: 'red' } };
+    const image = { create: { width: 8000, height: 8000, channels: 3, background: 'red' } };
     return () => sharp(image).blur(20).png().toBuffer();
   },
   snappy: async () => {
@@ -23,7 +23,7 @@ const CALLS = {
   '@duckdb/node-api': async () => {
     const { DuckDBInstance } = await import('@duckdb/node-api');
     const connection = await (await DuckDBInstance.create(':memory:')).connect();
-    return () => connection.run('select sum(a.range * b.range) from range(20000) a, range(8000) b');
+    return () => connection.run('select sum(a.range * b.range) from range(20000) a, range(20000) b');
   },
   '@napi-rs/canvas': async () => {
     const { createCanvas } = await import('@napi-rs/canvas');
@@ -33,6 +33,8 @@ const CALLS = {
       context.fillStyle = `rgb(${at % 255}, ${(at * 7) % 255}, 9)`;
       context.fillRect(at, (at * 17) % 8000, 300, 2000);
     }
+    // This draws. Otherwise `encode` would, and could be ended by force before its work in the background begins.
+    context.getImageData(0, 0, 1, 1);
     return () => canvas.encode('png');
   },
   'classic-level': async () => {
@@ -45,7 +47,7 @@ const CALLS = {
   koffi: async () => {
     const { default: koffi } = await import('koffi');
     const usleep = koffi.load('libc.so.6').func('int usleep(uint us)');
-    return () => new Promise((resolve) => usleep.async(2_000_000, resolve));
+    return () => new Promise((resolve) => usleep.async(5_000_000, resolve));
   },
   lmdb: async () => {
     const { open } = await import('lmdb');
@@ -72,10 +74,11 @@ const CALLS = {
 
 let begin;
 
-/** Loads an add-on and prepares its call. A later task makes the call, and waits for the result if told to. */
+/** Loads an add-on once, or also calls it, and waits for the result if told to. Answers at once without an add-on. */
 export default exposeSolver(async ({ addon, action }) => {
-  if (addon) begin = await CALLS[addon]();
+  if (!addon) return 'answers';
+  begin ??= await CALLS[addon]();
   if (action === 'call and wait') await begin();
   else if (action === 'call') begin().catch(() => undefined);
-  return 'answers';
+  return 'done';
 });
