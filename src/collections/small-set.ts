@@ -5,10 +5,9 @@
 export class SmallSet<V extends object | number> {
   private oldest: V | undefined;
   private readonly others = new Set<V>();
-  private otherCount = 0;
 
   get size(): number {
-    return this.otherCount + (this.oldest === undefined ? 0 : 1);
+    return this.others.size + (this.oldest === undefined ? 0 : 1);
   }
 
   get first(): V | undefined {
@@ -16,18 +15,17 @@ export class SmallSet<V extends object | number> {
   }
 
   has(value: V): boolean {
-    return value === this.oldest || (this.otherCount > 0 && this.others.has(value));
+    return value === this.oldest || this.others.has(value);
   }
 
   add(value: V): void {
     if (this.size === 0) this.oldest = value;
-    else if (value !== this.oldest) this.otherCount = this.others.add(value).size;
+    else if (value !== this.oldest) this.others.add(value);
   }
 
   delete(value: V): boolean {
-    if (value === this.oldest) this.oldest = undefined;
-    else if (this.otherCount > 0 && this.others.delete(value)) this.otherCount--;
-    else return false;
+    if (value !== this.oldest) return this.others.size > 0 && this.others.delete(value);
+    this.oldest = undefined;
     return true;
   }
 

@@ -10,7 +10,7 @@ import { openRemotePool } from './controller/remote-crew.js';
 import { DurableRun } from './durable/durable-run.js';
 import { type CheckedRun, checkNatsPool } from './options/check-nats-options.js';
 import type { NatsPoolOptions } from './options/nats-options.js';
-import { checkRuntime } from './protocol/check-runtime.js';
+import { checkSerializer } from './protocol/check-serializer.js';
 
 // This signature is first, or TypeScript would take the file and the name for the types of task and result.
 /**
@@ -85,7 +85,7 @@ export function natsPool<M extends WorkerModule = never>(
   ...only: OnlyWithFile<M>
 ): WorkerPool<unknown>;
 export function natsPool(given: unknown): WorkerPool<unknown> {
-  checkRuntime();
+  checkSerializer();
   const options = checkNatsPool(given as NatsPoolOptions<unknown, unknown>);
   return poolOf(options, options.journal ? unstoredRuns : storedRuns);
 }

@@ -8,7 +8,7 @@ import { connectorOf } from './connector-of.js';
 import { openRemotePool } from './controller/remote-crew.js';
 import { checkOpenNatsPool } from './options/check-nats-options.js';
 import type { OpenNatsPoolOptions } from './options/nats-options.js';
-import { checkRuntime } from './protocol/check-runtime.js';
+import { checkSerializer } from './protocol/check-serializer.js';
 
 /**
  * Opens a long-lived pool on the hosts (`serveWorkers`) with this `name`. It is the `Pool` of `openPool`: `run`, `solve`, `map`, `outcomes`, `close` and the rest.
@@ -42,7 +42,7 @@ export function openNatsPool<M extends WorkerModule = never>(
   ...only: OnlyWithSolvers<SolversOf<M>>
 ): NamedPool<SolversOf<M>>;
 export function openNatsPool(given: unknown): unknown {
-  checkRuntime();
+  checkSerializer();
   const options = checkOpenNatsPool(given);
   return new Pool(openRemotePool(options, connectorOf(options.connection)), streams(options), checkTaskOptions);
 }

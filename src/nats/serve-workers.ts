@@ -6,7 +6,7 @@ import { HostLifecycle } from './host/host-lifecycle.js';
 import type { WorkerHost } from './host/host-types.js';
 import { checkHost } from './options/check-nats-options.js';
 import type { ServeWorkersOptions } from './options/nats-options.js';
-import { checkRuntime } from './protocol/check-runtime.js';
+import { checkSerializer } from './protocol/check-serializer.js';
 
 /**
  * Makes this process a host: it starts a crew like that of `openPool`, which solves the tasks of every `natsPool` and `openNatsPool` with the same `name`.
@@ -25,7 +25,7 @@ import { checkRuntime } from './protocol/check-runtime.js';
  * {@includeCode ../../examples/many-machines/host.ts}
  */
 export function serveWorkers<T, R>(given: ServeWorkersOptions<T, R>): WorkerHost {
-  checkRuntime();
+  checkSerializer();
   const options = checkHost(given, { size: defaultSize() }, workerProtocols);
   const connector = connectorOf(options.connection);
   const machine = hostname()

@@ -4,7 +4,7 @@ import { describeThrown } from '../../errors/describe-thrown.js';
 import { Channel } from '../protocol/channel.js';
 import type { ControllerNotice, HostNotice, LogMessage, Parting, Terms, UpMessage } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
-import { serverCheck, silenceAfterOutage } from '../protocol/silence.js';
+import { serverCheck, silenceAfterOutage } from '../protocol/server-outages.js';
 import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { versionWarning } from '../protocol/version-warning.js';

@@ -13,7 +13,7 @@ import type { DownFrame } from '../../wire/worker-frames.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import { encode } from '../protocol/codec.js';
 import type { Joined, LogMessage, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
-import { warnOfShortAckWait } from '../protocol/silence.js';
+import { warnOfShortAckWait } from '../protocol/server-outages.js';
 import { SharedGate } from '../shared/shared-gate.js';
 import { HostRegistry } from './host-registry.js';
 import type { JournalPort } from './journal-port.js';

@@ -90,7 +90,7 @@ export function sendFailure(batch: Batch, position: number, error: unknown, ranM
 /** Returns the part of a frame that belongs to a span, with the leases of the controller. */
 function slice(frame: OutcomesFrame, { batch, position, at, count }: Span): OutcomesFrame {
   const leases = batch.message.frame.first + position;
-  if (count === frame.values.length) return frame.table ? { ...frame, leases, table: undefined } : { ...frame, leases };
+  if (count === frame.values.length) return { ...frame, leases };
   const end = at + count;
   const isInside = (each: number): boolean => each >= at && each < end;
   const orNone = <V>(list: V[] | undefined): V[] | undefined => (list?.length ? list : undefined);

@@ -13,15 +13,15 @@ import { RunDeletedError } from '../nats-errors.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
 import { type ControllerNotice, type HostNotice, INHERITED, type Parting, type Terms } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
-import { silenceAfterOutage } from '../protocol/silence.js';
+import { silenceAfterOutage } from '../protocol/server-outages.js';
 import { allControllers, allHosts, oneHost, sessionId, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { versionWarning } from '../protocol/version-warning.js';
+import { DeletedRunDetector } from './deleted-run-detector.js';
 import { HostCrew } from './host-crew.js';
 import { batchesOf, batchOfLease } from './host-model.js';
 import { HostSession } from './host-session.js';
 import type { HostPhase, HostStatus, WorkerHost } from './host-types.js';
-import { RunWatch } from './run-watch.js';
 
 /** A host, from connecting to leaving. */
 export class HostLifecycle implements WorkerHost {
@@ -39,7 +39,7 @@ export class HostLifecycle implements WorkerHost {
   private readonly sessions = new Map<string, HostSession>();
   private readonly disconnect: (done: () => void) => void;
   private readonly timers: Timers;
-  private watch: RunWatch | undefined;
+  private watch: DeletedRunDetector | undefined;
   private broker: Broker | undefined;
   private serial = 0;
   private stage: 'open' | 'leaving' | 'disconnecting' | 'gone' = 'open';
@@ -201,11 +201,15 @@ export class HostLifecycle implements WorkerHost {
   private watchRun(): void {
     const { name, run } = this.options;
     if (run === undefined) return;
-    this.watch ??= new RunWatch(streamOfRun(this.broker as Broker, name, run, 'results'), this.timers, (error) => {
-      if (this.stage !== 'open') return;
-      for (const session of [...this.sessions.values()]) session.drop('the run is over');
-      this.leaveAfterRun(error);
-    });
+    this.watch ??= new DeletedRunDetector(
+      streamOfRun(this.broker as Broker, name, run, 'results'),
+      this.timers,
+      (error) => {
+        if (this.stage !== 'open') return;
+        for (const session of [...this.sessions.values()]) session.drop('the run is over');
+        this.leaveAfterRun(error);
+      },
+    );
     this.watch.invited();
   }
 

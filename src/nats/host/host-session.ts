@@ -16,7 +16,7 @@ import {
   type UpMessage,
 } from '../protocol/messages.js';
 import { writeNotice } from '../protocol/packet.js';
-import { serverCheck } from '../protocol/silence.js';
+import { serverCheck } from '../protocol/server-outages.js';
 import { oneController, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';

@@ -4,8 +4,8 @@ import { fromTable, MIN_ROWS } from '../../wire/record-table.js';
 import type { TasksFrame, UpFrame } from '../../wire/worker-frames.js';
 import { bufferOf, joined, type Parts } from './byte-parts.js';
 import { decode, encodeParts } from './codec.js';
-import { fromRow, toRow, type ValuesMessage } from './message-rows.js';
-import { isSmallRow, SmallRowReader, SmallRowWriter } from './small-row-codec.js';
+import { fromRow, toRow, type ValuesMessage } from './flatten-message.js';
+import { isSmallRow, SmallRowReader, SmallRowWriter } from './small-message-codec.js';
 
 /** In Deno, only a message with a single task may move buffers. */
 const MOVES_BATCHES = process.versions.deno === undefined;

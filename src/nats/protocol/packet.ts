@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
 import { bufferOf, type Parts } from './byte-parts.js';
 import { encode } from './codec.js';
+import { TextCache, writeLatin1 } from './latin1-strings.js';
 import { MessageCodec } from './message-codec.js';
-import { TextCache, writeLatin1 } from './short-texts.js';
 
 /** The first byte of every packet. It changes with the protocol, so that other versions do not misread each other. */
 const VERSION = 2;

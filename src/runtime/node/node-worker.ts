@@ -175,7 +175,7 @@ function endWithoutNativeCalls(wire: Wire, exitCode: number): void {
   if (isMainThread && !pipe) return wire.close();
   const { bun, deno } = process.versions;
   const isNode = !bun && !deno;
-  // To close a port makes Node compile the code for its event, which takes a tenth of the time that a thread needs to end.
+  // To close a port makes Node compile the code for its event, which delays the end of the thread.
   // In Deno, `parentPort` has no close().
   for (const port of [parentPort, wire]) port?.[isNode ? 'unref' : 'close']?.();
   process.exitCode = exitCode;

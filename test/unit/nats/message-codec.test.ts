@@ -2,9 +2,9 @@ import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { piecesOf } from '../../../src/nats/protocol/byte-parts.js';
+import type { ValuesMessage } from '../../../src/nats/protocol/flatten-message.js';
 import { MessageCodec } from '../../../src/nats/protocol/message-codec.js';
-import type { ValuesMessage } from '../../../src/nats/protocol/message-rows.js';
-import { isSmallRow } from '../../../src/nats/protocol/small-row-codec.js';
+import { isSmallRow } from '../../../src/nats/protocol/small-message-codec.js';
 import type { OutcomesFrame, TasksFrame } from '../../../src/wire/worker-frames.js';
 
 // `Required` makes the compiler point here when a frame gets a field that its row lacks.

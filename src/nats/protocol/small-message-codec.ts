@@ -1,9 +1,9 @@
 import { Buffer } from 'node:buffer';
 import { types } from 'node:util';
 import type { Parts } from './byte-parts.js';
-import { TextCache, writeLatin1 } from './short-texts.js';
+import { TextCache, writeLatin1 } from './latin1-strings.js';
 
-/** Beyond these, the serializer of V8 is faster. Members of arrays and objects count as values. */
+/** Larger messages are left to the serializer of V8. Members of arrays and objects count as values. */
 const MAX_BYTES = 2_048;
 const MAX_VALUES = 128;
 /** A longer text is copied by native code. */

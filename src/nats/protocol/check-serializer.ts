@@ -2,7 +2,7 @@ import { RearguardError } from '../../errors/error-classes.js';
 import { encode } from './codec.js';
 
 /** @throws RearguardError: this runtime cannot write messages. */
-export function checkRuntime(): void {
+export function checkSerializer(): void {
   try {
     encode(new Map());
   } catch (cause) {

@@ -5,7 +5,7 @@ import type { Timers } from '../protocol/timers.js';
 const LOOK_MS = 1_000;
 
 /** Tells the host of one run that this run is gone, if no controller does. */
-export class RunWatch {
+export class DeletedRunDetector {
   private readonly stream: BrokerStream;
   private readonly gone: (error: RunDeletedError | undefined) => void;
   private isLed = true;
