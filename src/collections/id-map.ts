@@ -84,6 +84,8 @@ export class IdMap<V> {
   }
 
   private addChunk(at: number): Map<number, V> {
+    // Otherwise the empty chunk that was kept would stay for good, and none after it would be kept.
+    if (this.count === 0) this.chunks.clear();
     const chunk = new Map<number, V>();
     this.chunks.set(at, chunk);
     this.lastAt = at;

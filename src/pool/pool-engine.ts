@@ -297,7 +297,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     this.shutdown.update();
     this.callLimit.update(!takesTasks(this.phase));
     this.reportIdle();
-    this.changed$.next();
+    if (this.changed$.observed) this.changed$.next();
   }
 
   private reportIdle(): void {

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { IdMap } from '../../../src/collections/id-map.js';
 import { runs } from '../../support/property-runs.js';
 
@@ -10,6 +10,20 @@ const arbitraryId = fc.oneof(
 );
 
 describe('a map of ids', () => {
+  test('makes one Map for each chunk, although it is emptied after every id', () => {
+    const map = new IdMap<number>();
+    let made = 0;
+    vi.stubGlobal(
+      'Map',
+      class extends Map {
+        readonly number = ++made;
+      },
+    );
+    for (let id = 0; id < 3 * 4096; id++) map.set(id, id).delete(id);
+    vi.unstubAllGlobals();
+    expect(made).toBe(3);
+  });
+
   test('holds what a Map would, whatever is done with it', () => {
     fc.assert(
       fc.property(

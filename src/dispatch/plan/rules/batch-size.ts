@@ -15,6 +15,7 @@ const LATE_MS = 1;
 export function batchFor(state: PlanState, feed: Feed, worker: WorkerLedger): number {
   const { concurrency, workers } = state;
   const { unanswered } = worker;
+  if (unanswered === 0 && feed.queue.size === 1) return 1;
   const isAhead = unanswered >= concurrency;
   if (isAhead && !hasPrefetchRoom(state, feed, unanswered)) return 0;
   const canWait = canPrefetch(state, feed) && canQueueBehind(state, feed, worker);

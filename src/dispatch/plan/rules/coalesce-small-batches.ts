@@ -31,7 +31,8 @@ export function coalesceSmallBatches(state: PlanState): number | undefined {
   }
   for (let at = 0; at < unranked.size; at++) {
     const feed = unranked.at(at);
-    if (!isFeedClosed(state, feed)) updateCoalescing(state, feed, lateAfter);
+    // Calls have no source that could be waited for.
+    if (feed.window > 0 && !isFeedClosed(state, feed)) updateCoalescing(state, feed, lateAfter);
   }
   return heldBack.least === undefined ? undefined : heldBack.least + lateAfter;
 }
