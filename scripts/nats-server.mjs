@@ -123,13 +123,13 @@ export async function startNatsServer({ bin, port = -1, monitorPort = -1, config
       return `http://127.0.0.1:${server.monitorPort}`;
     },
     /** @returns {Promise<void>} */
-    async start() {
+    async start({ hasJetStream = true } = {}) {
       if (server.child) throw new Error(`the nats-server on port ${server.port} runs already`);
       const file = join(folder, 'server.conf');
       writeFileSync(
         file,
         `host: 127.0.0.1\nport: ${server.port}\nhttp: "127.0.0.1:${server.monitorPort}"\n` +
-          `jetstream {\n  store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
+          `jetstream {\n  enabled: ${hasJetStream}\n  store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
       );
       const [command, ...args] = [...mortally(), binary, '--config', file];
       const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });

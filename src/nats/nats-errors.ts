@@ -1,6 +1,6 @@
 import { RearguardError } from '../errors/error-classes.js';
 
-/** No NATS server could be reached or used: the address is wrong, the credentials were refused, JetStream is off, or a permission is missing. `cause` is the error of the NATS client. */
+/** No NATS server could be reached or used: the address is wrong, the credentials were refused, JetStream is off, a permission is missing, or a stream no longer works. `cause` is the error of the NATS client. */
 export class ConnectionError extends RearguardError {
   override readonly name: string = 'ConnectionError';
 }

@@ -1,7 +1,7 @@
 import type { Msg, MsgHdrs } from '@nats-io/transport-node';
 import type { Reply, StreamFault } from '../../contract/broker.js';
 import type { Session } from './session.js';
-import { type ApiError, faultOf, NO_ANSWER, NO_RESPONDERS } from './stream-faults.js';
+import { type ApiError, faultOf, NO_ANSWER, NO_JETSTREAM, NO_RESPONDERS } from './stream-faults.js';
 
 /** Time is counted in ticks, so that an event loop that was blocked does not blame the server. */
 const TICK_MS = 250;
@@ -71,7 +71,7 @@ export class JetStreamRequests {
   private receive(message: Msg): void {
     const reply = this.take(Number(message.subject.slice(this.inbox.length)));
     if (!reply) return;
-    if (message.data.length === 0) return reply(NO_RESPONDERS);
+    if (message.data.length === 0) return reply(this.session.hasLostJetStream ? NO_JETSTREAM : NO_RESPONDERS);
     const answer = message.json<{ error?: ApiError }>();
     if (answer.error) return reply(faultOf(answer.error, this.hasSucceeded));
     this.hasSucceeded = true;

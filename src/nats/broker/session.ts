@@ -11,6 +11,7 @@ export class Session {
   state: 'connected' | 'reconnecting' | 'closed';
   readonly fail: (error: unknown) => void;
   private readonly nc: NatsConnection;
+  private readonly hadJetStream: boolean;
   private readonly subscriptions = new Set<Subscription>();
   private readonly published = new Set<string>();
 
@@ -18,6 +19,13 @@ export class Session {
     this.nc = nc;
     this.fail = fail;
     this.state = nc.info ? 'connected' : 'reconnecting';
+    this.hadJetStream = nc.info?.jetstream === true;
+  }
+
+  /** Whether the server has come back without JetStream. In a cluster, another server may have it. */
+  get hasLostJetStream(): boolean {
+    const { info } = this.nc;
+    return this.hadJetStream && info !== undefined && !info.jetstream && !info.cluster;
   }
 
   /** Returns a new subject for replies. */

@@ -13,6 +13,10 @@ export const NO_RESPONDERS: StreamFault = {
   kind: 'unavailable',
   message: 'the stream is missing, or the server is not ready',
 };
+export const NO_JETSTREAM: StreamFault = {
+  kind: 'refused',
+  message: 'the server has come back without JetStream: start it with --jetstream',
+};
 
 const KINDS: Readonly<Record<number, StreamFault['kind']>> = {
   10002: 'full', // The account has used up its resources.

@@ -135,8 +135,8 @@ export class HostRegistry {
     }
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
-    const { room, confirmed, isStorageFull, details } = notice;
-    Object.assign(host, { room, confirmed, isStorageFull, details, mayYield: true });
+    const { room, confirmed, storeFault, details } = notice;
+    Object.assign(host, { room, confirmed, storeFault, details, mayYield: true });
     this.config.changed(host);
   }
 

@@ -1,4 +1,5 @@
 import { SmallSet } from '../../collections/small-set.js';
+import type { StreamFault } from '../../contract/broker.js';
 import type { HostDetails } from '../../contract/pool-status.js';
 import type { MemberState } from '../../contract/quorum.js';
 import type { WorkerId } from '../../contract/task.js';
@@ -25,7 +26,7 @@ export class RemoteHost {
   withheld = 0;
   /** Number of its packets that were confirmed to it, by its last heartbeat. */
   confirmed = 0;
-  isStorageFull = false;
+  storeFault: StreamFault['kind'] | undefined;
   /** Slots that other controllers leave to this one. */
   room: number = Number.POSITIVE_INFINITY;
   readonly idle: SmallSet<WorkerId> = new SmallSet();

@@ -98,7 +98,7 @@ export class LeaderElection {
     }
     const isEmpty = info.first === 0 || info.first > info.last;
     const isRead = isEmpty || this.read >= info.last;
-    if (!isRead && this.silentMs > (record?.leaseMs ?? 0) + LAG_MS) return store.stateIsBroken('cannot be read');
+    if (!isRead && this.silentMs > (record?.leaseMs ?? 0) + LAG_MS) return store.broken(store.state, 'cannot be read');
     const isFree = info.last === 0 || (isRead && this.silentMs >= (record?.leaseMs ?? leaseTimeout));
     if (!isFree) {
       if (!record?.standbys.includes(this.id)) store.broker.publish(standbys(name, run), writeNotice(this.id));

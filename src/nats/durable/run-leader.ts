@@ -1,6 +1,7 @@
 import type { StreamInfo } from '../../contract/broker.js';
 import type { HostRegistry } from '../controller/host-registry.js';
 import type { RemoteCrew } from '../controller/remote-crew.js';
+import type { RemoteHost } from '../controller/remote-host.js';
 import type { ResultBudget } from '../controller/result-budget.js';
 import { packetListener, readPacket } from '../protocol/packet.js';
 import { standbys } from '../protocol/subjects.js';
@@ -9,6 +10,7 @@ import { LeaderLease } from './leader-lease.js';
 import type { ResumingSource } from './resuming-source.js';
 import type { RunJournal } from './run-journal.js';
 import { LAG_MS, type RunStore } from './run-store.js';
+import { StallDetector } from './stall-detector.js';
 import type { StateRecord } from './state-record.js';
 import { Takeover } from './takeover.js';
 
@@ -35,6 +37,7 @@ export class RunLeader {
   readonly takeover: Takeover | undefined;
   readonly checkpointSoon: () => void;
   private readonly config: RunLeaderConfig;
+  private readonly stalls = new StallDetector();
   private registry: HostRegistry | undefined;
   /** The result stream as it was found. */
   private found: StreamInfo | undefined;
@@ -76,7 +79,7 @@ export class RunLeader {
   }
 
   get isStorageFull(): boolean {
-    return this.lease.isStorageFull || [...(this.registry?.hosts.values() ?? [])].some((host) => host.isStorageFull);
+    return this.lease.isStorageFull || this.hosts.some(({ storeFault }) => storeFault === 'full');
   }
 
   /** Stores the ledger, as soon as the write before has ended. */
@@ -93,6 +96,10 @@ export class RunLeader {
     this.unfollow?.();
     this.next = done && [done];
     this.write();
+  }
+
+  private get hosts(): RemoteHost[] {
+    return [...(this.registry?.hosts.values() ?? [])];
   }
 
   private begin(info: StreamInfo): void {
@@ -154,7 +161,7 @@ export class RunLeader {
     this.isPurgeDue = false;
     this.bytesSincePurge = 0;
     let floor = Math.min(this.read + 1, this.config.journal.pins.oldest, this.takeover?.oldest ?? this.read + 1);
-    for (const { channel } of this.registry?.hosts.values() ?? []) floor = Math.min(floor, channel.oldest);
+    for (const { channel } of this.hosts) floor = Math.min(floor, channel.oldest);
     // What fills the stream may be waiting for a result that finds no room. This process has it all, and after a crash
     // its tasks run again.
     return floor <= this.purgedBefore && this.isStorageFull ? this.read + 1 : floor;
@@ -182,20 +189,20 @@ export class RunLeader {
     store.fail(this.lease.isStorageFull ? store.state : store.results, { kind: 'full', message });
   }
 
-  /** Looks whether the result stream is still what it was. */
+  /** Looks whether the result stream is still what it was, and still works. */
   private inspect({ created }: StreamInfo, ms: number): void {
     const { store } = this.config;
     if (this.isInspecting) return;
     this.isInspecting = true;
-    const stored = Array.from(this.registry?.hosts.values() ?? [], ({ channel, confirmed }) => ({
-      channel,
-      confirmed,
-    }));
+    const stored = this.hosts.map(({ channel, confirmed }) => ({ channel, confirmed }));
     store.info(store.results, (info) => {
       this.isInspecting = false;
       this.lease.heard();
-      const isIntact = info?.created === created && info.first <= this.read + 1 + this.unread.length;
+      const received = this.read + this.unread.length;
+      const isIntact = info?.created === created && info.first <= received + 1;
       if (!isIntact) return this.resultsAreGone();
+      const symptom = this.lease.isCertain && this.stalls.check(ms, received, info, this.hosts);
+      if (symptom) return store.broken(store.results, symptom);
       if (stored.every(({ channel, confirmed }) => channel.received >= confirmed)) this.missingMs = 0;
       else if (this.read >= info.last) this.missingMs += ms;
       if (this.missingMs > LAG_MS) store.lostMessages(store.results);

@@ -15,6 +15,8 @@ const MAX_REQUEST_MS = 2_000;
 const SHARE = 0.45;
 const MIN_STREAM_BYTES = 2 ** 16;
 
+export type StreamSymptom = 'takes no messages' | 'cannot be read';
+
 /** The two streams of a run, with requests that are repeated while the server does not answer. */
 export class RunStore {
   readonly broker: Broker;
@@ -69,14 +71,15 @@ export class RunStore {
       const kind = answer[0]?.kind;
       const ms = RETRY_MS + Math.min(clock.now() - beganAt, MAX_REQUEST_MS);
       this.unstoredMs = kind === 'unavailable' || kind === 'damaged' ? this.unstoredMs + ms : 0;
-      if (this.unstoredMs > 2 * LAG_MS) this.stateIsBroken('takes no messages');
+      if (this.unstoredMs > 2 * LAG_MS) this.broken(this.state, 'takes no messages');
       else reply(...answer);
     });
   }
 
-  stateIsBroken(symptom: string): void {
-    const message = `it ${symptom}, although the server answers: look for errors of the disk in its log`;
-    this.fail(this.state, { kind: 'damaged', message });
+  broken(stream: BrokerStream, symptom: StreamSymptom): void {
+    const advice = 'look in its log for a disk that was full or has failed, restart it, and start the run again';
+    const message = `it ${symptom}, although the server answers: ${advice}`;
+    this.fail(stream, { kind: 'damaged', message });
   }
 
   /** Deletes both streams, unless they belong to a later run by now. The state is last: it says what is left over. */

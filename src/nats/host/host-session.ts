@@ -70,7 +70,7 @@ export class HostSession implements Tenant {
   private readonly stream: BrokerStream | undefined;
   /** The session of the controller before, until all its answers are stored. */
   private predecessor: HostSession | undefined;
-  private isStorageFull = false;
+  private lastFault: StreamFault['kind'] | undefined;
   private toldRoom: number;
   private families = 0;
   private readonly beatSoon: () => void;
@@ -196,8 +196,8 @@ export class HostSession implements Tenant {
     return Math.max(0, slots - (crew.relay.scheduler.active.size - this.active.size));
   }
 
-  private get isFull(): boolean {
-    return this.predecessor?.isFull ?? this.isStorageFull;
+  private get storeFault(): StreamFault['kind'] | undefined {
+    return this.predecessor?.storeFault ?? this.lastFault;
   }
 
   private open(): void {
@@ -210,9 +210,8 @@ export class HostSession implements Tenant {
   private stored(fault: StreamFault | undefined): void {
     if (fault?.kind === 'refused')
       this.host.failed(new ConnectionError(`results cannot be stored in ${this.stream?.name}: ${fault.message}`));
-    const wasFull = this.isStorageFull;
-    this.isStorageFull = fault?.kind === 'full';
-    if (wasFull || this.isStorageFull) this.beatSoon();
+    if (this.lastFault === 'full' || fault?.kind === 'full') this.beatSoon();
+    this.lastFault = fault?.kind;
   }
 
   private receive(message: DownMessage): void {
@@ -251,10 +250,10 @@ export class HostSession implements Tenant {
   }
 
   private beat(): void {
-    const { id: session, room, isFull: isStorageFull } = this;
+    const { id: session, room, storeFault } = this;
     const { confirmed } = this.channel;
     this.toldRoom = room;
-    this.notify({ type: 'heartbeat', session, room, confirmed, isStorageFull, details: this.host.details() });
+    this.notify({ type: 'heartbeat', session, room, confirmed, storeFault, details: this.host.details() });
   }
 
   private tick(): void {

@@ -1,3 +1,4 @@
+import type { StreamFault } from '../../contract/broker.js';
 import type { LogLine } from '../../contract/log-line.js';
 import type { HostDetails } from '../../contract/pool-status.js';
 import type { SolverOffer } from '../../contract/solver.js';
@@ -70,7 +71,8 @@ export interface Heartbeat {
   readonly room: number;
   /** Number of its packets that have arrived, or are stored. */
   readonly confirmed: number;
-  readonly isStorageFull: boolean;
+  /** Set if its last try to store a packet has failed. */
+  readonly storeFault: StreamFault['kind'] | undefined;
   readonly details: HostDetails;
 }
 

@@ -55,6 +55,8 @@ export class ClaimLog<S extends { readonly type: string; readonly bytes?: Uint8A
   private serial = 0;
   private isDue = false;
   private failingSince: number | undefined;
+  /** How long entries have been stored while none was read. */
+  private unreadMs = 0;
   private flushed: (() => void) | undefined;
 
   constructor(config: LogConfig, reader: LogReader<S>) {
@@ -82,11 +84,14 @@ export class ClaimLog<S extends { readonly type: string; readonly bytes?: Uint8A
     this.link?.stream.purge(before, () => undefined);
   }
 
-  /** Call this if an entry is long in coming back. It may be stored in a stream that has replaced the one that is read. */
-  check(): void {
+  /** Call this every `ms` while an entry is long in coming back. It may be stored in a stream that has replaced the one that is read. */
+  check(ms: number): void {
     if (!this.pending?.isStored) return;
     this.pending.isStored = false;
-    this.open();
+    this.unreadMs += ms;
+    if (this.unreadMs > GIVE_UP_MS)
+      this.fail({ kind: 'damaged', message: 'it cannot be read, although the server answers' });
+    else this.open();
   }
 
   /** Stops once all is written, or after `ms`. */
@@ -195,6 +200,7 @@ export class ClaimLog<S extends { readonly type: string; readonly bytes?: Uint8A
     const { serials } = this;
     if (position !== this.position + 1) this.gap(false);
     this.position = position;
+    this.unreadMs = 0;
     const packet = readPacket(bytes);
     if (!packet || packet.sequence <= (serials.get(packet.session) ?? 0)) return;
     serials.delete(packet.session);

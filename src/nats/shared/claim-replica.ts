@@ -64,7 +64,7 @@ export class ClaimReplica {
   tick(ms: number, hasClaims: boolean): boolean {
     const { log, table } = this;
     if (this.isProbing) {
-      log.check();
+      log.check(ms);
       return false;
     }
     let isInDoubt = hasClaims;

@@ -2,7 +2,8 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { natsPool, openNatsPool, RunDeletedError } from 'rearguard/nats';
 import { firstValueFrom, NEVER, startWith } from 'rxjs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { startNatsServer } from '../../../scripts/nats-server.mjs';
 import { latest, until } from '../../support/mission.js';
 import { endOf, hosted, numbers, resultsOf } from '../../support/nats/hosted.js';
 import { natsServer } from '../../support/nats/server.js';
@@ -41,6 +42,20 @@ it('no task runs twice if the server is frozen for longer than ackWait', async (
   await calls.close();
   await host.close();
   expect(latest(host.status$)).toMatchObject({ done: 1, redelivered: 0 });
+});
+
+it('a server that comes back without JetStream is named, and calls go on', async () => {
+  const own = await startNatsServer();
+  onTestFinished(own.close);
+  const calls = openNatsPool(hosted(own.url).pool);
+  const pool$ = natsPool({ ...hosted(own.url).pool, scheduler: NEVER.pipe(startWith(1)) });
+  const end = endOf(pool$);
+  await Promise.all([firstValueFrom(pool$), calls.run(1)]);
+  await own.kill();
+  await own.start({ hasJetStream: false });
+  expect(String(await end)).toMatch(/^ConnectionError: .*without JetStream: start it with --jetstream$/);
+  expect(await calls.run(2)).toBe(2);
+  await calls.close();
 });
 
 it('tasks and results that were on their way arrive once', async () => {
