@@ -129,7 +129,7 @@ export async function startNatsServer({ bin, port = -1, monitorPort = -1, config
       writeFileSync(
         file,
         `host: 127.0.0.1\nport: ${server.port}\nhttp: "127.0.0.1:${server.monitorPort}"\n` +
-          `jetstream {\n  enabled: ${hasJetStream}\n  store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
+          `jetstream { enabled: ${hasJetStream}\n  store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
       );
       const [command, ...args] = [...mortally(), binary, '--config', file];
       const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });

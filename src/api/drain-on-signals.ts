@@ -52,7 +52,7 @@ type Waiting = 'cancel' | 'finish';
  * times. A `Pool` handles them until it has stopped. A `WorkerPool` handles them during each run, from before the first
  * task is pulled until all workers have stopped. A run that starts after a signal is not drained by it.
  *
- * A pool of `natsPool` always finishes the tasks that are stored, whatever `waiting` says. In browsers, which have no
+ * With `whenLeft: 'keep'`, a `natsPool` leaves the rest of its run to the next controller. In browsers, which have no
  * signals, this function does nothing. A `TeardownError` is reported only by your own call to `close()`, which has the
  * same outcome.
  *

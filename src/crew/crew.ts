@@ -70,8 +70,9 @@ export interface CrewEvents {
 
 /** Starts the workers, replaces those that are lost or have served long enough, and stops them at the end. */
 export class Crew {
+  /** What each new worker is sent first. */
+  broadcasts: unknown[] = [];
   private readonly workers = new Map<WorkerId, SupervisedWorker>();
-  private readonly broadcasts: unknown[] = [];
   private nextId = 1;
   private stopping = false;
   private keepsProcessAlive = true;

@@ -123,7 +123,9 @@ export class SlotManager {
     const isUnwanted = worker.inHand === 0 && this.surplus > 0;
     // If a replacement has failed and the worker may run no more tasks, it only takes up room for a new one.
     const isExhausted = slot.pendingRecycle !== undefined && hasRunAllTasks(recycle, worker);
-    if (recycle.overlap === false || isUnwanted || isExhausted) this.retireWithoutReplacement(worker);
+    // A slot that always has a replacement would never be given up.
+    const isFailing = slot.failures > 1;
+    if (recycle.overlap === false || isUnwanted || isExhausted || isFailing) this.retireWithoutReplacement(worker);
     else if (!slot.pendingRecycle) this.actions.open(slot, 'replacement');
   }
 
@@ -157,7 +159,8 @@ export class SlotManager {
     } else if (slot.worker === worker) {
       slot.worker = undefined;
       slot.failures = isOwnFault(loss, running, worker.inHand) ? slot.failures + 1 : 0;
-      return this.refillLostSlot(slot, worker.retired);
+      // A slot whose worker has failed with tasks waiting must keep its count, or such workers would be started for ever.
+      return this.refillLostSlot(slot, worker.retired && (slot.failures === 0 || worker.inHand === 0));
     }
     return true;
   }

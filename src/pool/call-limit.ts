@@ -3,8 +3,8 @@ import { QueueFullError } from '../errors/error-classes.js';
 export interface CallLimitConfig {
   /** Maximum number of `run()` calls that wait. */
   readonly maxQueue: number;
-  /** Number of calls that the workers can run at the same time. */
-  readonly running: number;
+  /** Returns the number of calls that the workers can run at the same time. */
+  running(): number;
   /** Returns the number of unsettled calls. */
   pending(): number;
   /** Runs `work` in a turn of its own. */
@@ -25,8 +25,8 @@ export class CallLimit {
   /** Returns the error for one more call, or undefined if there is room for it. */
   refusal(): { readonly error: QueueFullError } | undefined {
     const { maxQueue, running, pending } = this.config;
-    if (pending() < running + maxQueue) return undefined;
-    const message = `the pool is full: ${pending()} calls are unsettled (up to ${running} run, maxQueue is ${maxQueue}): await pool.room before the call, or raise maxQueue`;
+    if (pending() < running() + maxQueue) return undefined;
+    const message = `the pool is full: ${pending()} calls are unsettled (up to ${running()} run, maxQueue is ${maxQueue}): await pool.room before the call, or raise maxQueue`;
     return { error: new QueueFullError(maxQueue, message) };
   }
 
@@ -47,7 +47,7 @@ export class CallLimit {
   update(isClosed = false): void {
     if (this.waiting.length === 0) return;
     const { maxQueue, running, pending } = this.config;
-    const free = isClosed ? this.waiting.length : running + maxQueue - pending() - this.promised;
+    const free = isClosed ? this.waiting.length : running() + maxQueue - pending() - this.promised;
     if (free <= 0) return;
     const next = this.waiting.splice(0, free);
     // Whoever was told calls `run` in this turn, or gives its place to others.

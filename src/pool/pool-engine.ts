@@ -96,8 +96,8 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     });
     this.callLimit = new CallLimit({
       maxQueue: config.maxQueue,
-      running: config.capacity,
-      pending: () => this.calls.pending - dispatcher.state.addedSlots,
+      running: () => config.capacity + dispatcher.state.addedSlots,
+      pending: () => this.calls.pending,
       later: config.later,
     });
     this.feeds = new Feeds({

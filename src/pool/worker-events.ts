@@ -104,12 +104,14 @@ export class WorkerEvents implements CrewEvents {
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
   new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause });
 
+export const describeLoss = ({ reason, cause }: Loss): string =>
+  cause === undefined ? reason : `${reason} (${describeThrown(cause)})`;
+
 /** Builds the warning about a worker that was lost before it could replace another. */
-export function replacementWarning(id: WorkerId, of: WorkerId | undefined, { reason, cause }: Loss): string {
-  const why = cause === undefined ? reason : `${reason} (${describeThrown(cause)})`;
+export function replacementWarning(id: WorkerId, of: WorkerId | undefined, loss: Loss): string {
   const old = of === undefined ? 'a worker that was to be recycled' : `worker ${of}, which was to be recycled`;
   return (
-    `worker ${id} ${why} before it could replace ${old}. It will be tried again, and PoolStatus.failedReplacements counts on. ` +
+    `worker ${id} ${describeLoss(loss)} before it could replace ${old}. It will be tried again, and PoolStatus.failedReplacements counts on. ` +
     "If setup needs what the old worker's teardown gives back (a lock, a port, a file), use recycle: { overlap: false }"
   );
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
-import { chores, consume, pass, resultsOf, sleep, withFleet } from '../support/fleet/fleet.js';
+import { chores, consume, pass, resultsOf, settle, sleep, withFleet } from '../support/fleet/fleet.js';
+import { latest } from '../support/mission.js';
 
 const warnings = () => {
   const spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
@@ -9,6 +10,29 @@ const warnings = () => {
 };
 
 describe('a host', () => {
+  it('counts an attempt that costs it a worker', () =>
+    withFleet(async (fleet) => {
+      const host = fleet.host();
+      await pass(5_000);
+      await resultsOf(fleet.run(chores(1, { fails: 1, hangs: 'for ever' }), { timeout: 1_000, grace: 0 }));
+      await pass(1_000);
+      expect(latest(host.status$)).toMatchObject({ done: 1, failed: 1, busyMs: expect.closeTo(1_000, -3) });
+    }));
+
+  it('makes room for calls beyond maxQueue', () =>
+    withFleet(async (fleet) => {
+      fleet.host({ size: 2 });
+      const pool = fleet.open({ maxQueue: 0 });
+      await settle('there is room', [pool.room]);
+      const [, , third] = await settle(
+        'the calls have ended',
+        chores(3).map((task) => pool.run(task)),
+      );
+      expect(third).toMatchObject({
+        reason: { message: expect.stringContaining('2 calls are unsettled (up to 2 run') },
+      });
+    }));
+
   it('does not pass a batch back and forth that has to wait before it begins', () =>
     withFleet(
       async (fleet) => {

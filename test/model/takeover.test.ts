@@ -117,3 +117,26 @@ it('a waiting controller cleans up after a leader that died at the very end, so 
     },
     { delay: 20 },
   ));
+
+it.each([
+  ['keep', 20, /^completed/, 20],
+  ['cancel', 20, /^RunEndedError: .*drained/, 'fewer'],
+  ['cancel', 1, /^completed/, 1],
+] as const)(
+  'a waiting controller knows whether a drained run was whole: %s, %i tasks',
+  (whenLeft, count, ending, delivered) =>
+    withFleet(async (fleet) => {
+      fleet.host();
+      const start = () => fleet.run(chores(count, { ms: 1_000 }), { whenLeft, queueCapacity: 2 });
+      const leader = start();
+      await pass(100);
+      const standby = start();
+      await pass(500);
+      leader.pool$.drain();
+      await pass(30_000);
+      const { length } = [...(await resultsOf(leader)), ...standby.results];
+      expect(`${standby.ending}`).toMatch(ending);
+      expect(length < count ? 'fewer' : length).toBe(delivered);
+      expect(fleet.nats.storedBytes).toBe(0);
+    }),
+);

@@ -117,12 +117,37 @@ describe.each([
 });
 
 describe('a stream', () => {
+  it('does not give up a request that is still on its way', async () => {
+    const stream = await open('distant');
+    vi.useFakeTimers({ toFake: ['setInterval'] });
+    const created = stream.create();
+    // Nothing can have come back meanwhile.
+    vi.advanceTimersByTime(60_000);
+    vi.useRealTimers();
+    await expect(created).resolves.toMatchObject({ last: 0 });
+  });
+
   it('refuses replicas without a cluster', async () => {
     await expect((await open('alone')).create(1_000, 3)).rejects.toMatchObject({ kind: 'refused' });
   });
 });
 
 describe('a reader', () => {
+  it('begins again with a small window if its pings wait behind the messages', async () => {
+    const nc = await client();
+    const stream = streamOf(await connectBroker(nc).broker, 'crowded');
+    await stream.create();
+    const sequences: number[] = [];
+    while (sequences.length < 16) sequences.push(await stream.append(500_000));
+    vi.useFakeTimers({ toFake: ['setInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const flush = nc.flush.bind(nc);
+    vi.spyOn(nc, 'flush').mockImplementation(() => flush().then(() => void vi.advanceTimersByTime(1_000)));
+    const subscribe = vi.spyOn(nc, 'subscribe');
+    expect(await stream.follow(1).upTo(16)).toEqual(sequences);
+    expect(subscribe.mock.calls.length).toBeGreaterThan(1);
+  });
+
   it('goes on after its consumer was deleted by hand', async () => {
     const stream = await open('robbed');
     await stream.create();

@@ -5,13 +5,11 @@ import { type ApiError, faultOf, NO_ANSWER, NO_JETSTREAM, NO_RESPONDERS } from '
 
 /** Time is counted in ticks, so that an event loop that was blocked does not blame the server. */
 const TICK_MS = 250;
-const TIMEOUT_MS = 1_500;
-/** A request waits longer by the time that the bytes before it take on a slow line. */
-const SLOW_BYTES_PER_MS = 2_000;
+/** Counts from when the server is known to have the request. On a slow line, another try would only wait behind it. */
+const TIMEOUT_MS = 1_250;
 
 interface Pending {
   readonly subject: string;
-  readonly bytes: number;
   readonly reply: Reply<never>;
   leftMs: number;
 }
@@ -21,8 +19,10 @@ export class JetStreamRequests {
   private readonly session: Session;
   private readonly inbox: string;
   private readonly pending = new Map<number, Pending>();
-  private pendingBytes = 0;
   private lastId = 0;
+  /** The last request that a ping has followed, and the last one whose ping has come back. */
+  private pingedId = 0;
+  private arrivedId = 0;
   private hasSucceeded = false;
   private timer: NodeJS.Timeout | undefined;
 
@@ -42,9 +42,8 @@ export class JetStreamRequests {
     const { state } = this.session;
     if (state === 'closed') return;
     const id = ++this.lastId;
-    this.pendingBytes += data.length;
-    const leftMs = state === 'connected' ? TIMEOUT_MS + this.pendingBytes / SLOW_BYTES_PER_MS : 0;
-    this.pending.set(id, { subject, bytes: data.length, reply, leftMs });
+    const leftMs = state === 'connected' ? TIMEOUT_MS : 0;
+    this.pending.set(id, { subject, reply, leftMs });
     this.timer ??= setInterval(() => this.tick(), TICK_MS);
     const inbox = this.inbox + id;
     this.session.publish(subject, data, headers ? { reply: inbox, headers } : { reply: inbox });
@@ -80,16 +79,26 @@ export class JetStreamRequests {
 
   private tick(): void {
     if (this.pending.size === 0) return this.clear();
+    this.ping();
     for (const [id, request] of [...this.pending]) {
+      if (id > this.arrivedId && request.leftMs > 0) continue;
       request.leftMs -= TICK_MS;
       if (request.leftMs < 0) this.take(id)?.(NO_ANSWER);
     }
   }
 
+  private ping(): void {
+    const { lastId, session } = this;
+    if (lastId === this.pingedId || session.state !== 'connected') return;
+    this.pingedId = lastId;
+    void session.roundTrip().then(() => {
+      this.arrivedId = lastId;
+    });
+  }
+
   private take(id: number): Reply<never> | undefined {
     const request = this.pending.get(id);
     this.pending.delete(id);
-    this.pendingBytes -= request?.bytes ?? 0;
     return request?.reply;
   }
 }

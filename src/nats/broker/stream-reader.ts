@@ -9,6 +9,8 @@ const TICK_MS = 250;
 const HEARTBEAT_MS = 500;
 /** After this many ticks without a message or a heartbeat, the consumer counts as lost. */
 const SILENT_TICKS = 5;
+/** If a ping takes this many ticks, too many messages are on their way. */
+const CONGESTED_TICKS = 3;
 /** The server deletes a consumer to which nobody has listened for so long. */
 const INACTIVE_MS = 2_000;
 const NANOS_PER_MS = 1e6;
@@ -32,6 +34,7 @@ export class StreamReader {
   private readonly stream: string;
   private readonly receive: (sequence: number, bytes: Uint8Array) => void;
   private readonly timer = setInterval(() => this.tick(), TICK_MS);
+  private ticks = 0;
   private next: number;
   private consumer: Consumer | undefined;
 
@@ -103,11 +106,25 @@ export class StreamReader {
     const sent = headers.get('Nats-Last-Consumer');
     if (sent && Number(sent) !== consumer.delivered) return this.restart();
     const goOn = reply || headers.get('Nats-Consumer-Stalled');
-    if (goOn) this.session.publish(goOn, '');
+    if (goOn) this.allowMore(consumer, goOn);
+  }
+
+  /**
+   * The server doubles its window with each answer, up to 32 MB, however slow the line is. Signs of life would wait
+   * behind all that. A new consumer begins with a small window again.
+   */
+  private allowMore(consumer: Consumer, subject: string): void {
+    const askedAt = this.ticks;
+    void this.session.roundTrip().then(() => {
+      if (this.consumer !== consumer) return;
+      if (this.ticks - askedAt >= CONGESTED_TICKS) this.restart();
+      else this.session.publish(subject, '');
+    });
   }
 
   private tick(): void {
     const { consumer } = this;
+    this.ticks++;
     if (!consumer) return this.restart();
     if (++consumer.silentTicks !== SILENT_TICKS) return;
     // On a slow line, a large message may still be on its way.

@@ -24,6 +24,7 @@ export interface RegistryConfig {
   receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void;
   printed(message: LogMessage): void;
   changed(host: RemoteHost): void;
+  failed(host: RemoteHost, reason: string): void;
   /** The host may be dead, or has turned out to be alive. */
   doubted(host: RemoteHost): void;
   trusted(host: RemoteHost): void;
@@ -135,6 +136,7 @@ export class HostRegistry {
     }
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
+    if (notice.type === 'failed') return this.config.failed(host, notice.reason);
     const { room, confirmed, storeFault, details } = notice;
     Object.assign(host, { room, confirmed, storeFault, details, mayYield: true });
     this.config.changed(host);

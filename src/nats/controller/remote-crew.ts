@@ -3,7 +3,7 @@ import type { Broker, Connector } from '../../contract/broker.js';
 import type { PoolStatus } from '../../contract/pool-status.js';
 import type { SolverOffer } from '../../contract/solver.js';
 import type { WorkerId } from '../../contract/task.js';
-import { RearguardError } from '../../errors/error-classes.js';
+import { RearguardError, SpawnError } from '../../errors/error-classes.js';
 import type { PoolEngine } from '../../pool/pool-engine.js';
 import type { PoolCrew } from '../../pool/pool-types.js';
 import { withText } from '../../pool/status/status-text.js';
@@ -124,6 +124,7 @@ export class RemoteCrew implements PoolCrew {
         this.slots.placement.rebalance();
         this.engine.changed();
       },
+      failed: (host, reason) => this.hostFailed(host, reason),
       doubted: (host) => this.slots.withhold(host),
       trusted: (host) => this.slots.restore(host),
       ended: (host, reason) => this.ended(host, reason),
@@ -187,8 +188,8 @@ export class RemoteCrew implements PoolCrew {
   broadcast(message: unknown): void {
     // Throws now, and not when a host joins.
     encode(message);
-    this.broadcasts.push(message);
-    for (const { channel } of this.shown) channel.send({ type: 'broadcast', message });
+    const index = this.broadcasts.push(message) - 1;
+    for (const { channel } of this.shown) channel.send({ type: 'broadcast', message, index });
   }
 
   profile(): never {
@@ -243,7 +244,7 @@ export class RemoteCrew implements PoolCrew {
     for (const other of this.shown) if (other.phase === 'lost' && other.name === name) this.hide(other);
     Object.assign(host, { name, details });
     this.shown.add(host);
-    for (const message of this.broadcasts) host.channel.send({ type: 'broadcast', message });
+    for (const [index, message] of this.broadcasts.entries()) host.channel.send({ type: 'broadcast', message, index });
     host.member = engine.stages.membership.addHost(name);
     host.report();
     const fits = this.accept(name, offer);
@@ -263,11 +264,24 @@ export class RemoteCrew implements PoolCrew {
       this.engine.offered(offer);
     } else {
       this.misfit = { offer };
+      const why = this.solverKind
+        ? `but that of the first host called ${this.solverKind}. To change this, start the pool again`
+        : 'which does not fit the option window';
       this.engine.stages.warn(
-        `host ${name} gets no tasks of the pool ${this.options.name}: its worker file calls ${kind}, which does not fit the other hosts or the option window`,
+        `host ${name} gets no tasks of the pool ${this.options.name}: its worker file calls ${kind}, ${why}`,
       );
     }
     return fits;
+  }
+
+  private hostFailed(host: RemoteHost, reason: string): void {
+    const message = `host ${host.name || host.hostId} of the pool ${this.options.name} has failed: ${reason}`;
+    host.hasFailed = true;
+    const isLast = [...this.shown].every(({ phase, hasFailed }) => hasFailed || phase !== 'serving');
+    // Each host that starts would get the same broadcasts.
+    if (isLast && this.broadcasts.length > 0 && reason.includes('failed in onBroadcast'))
+      this.leader.failed(new SpawnError(message));
+    else this.engine.stages.warn(message);
   }
 
   private ended(host: RemoteHost, reason: string | undefined): void {

@@ -19,6 +19,7 @@ export class RemoteHost {
   /** Set once it has said who it is. */
   member: MemberHandle | undefined;
   phase: 'serving' | 'leaving' | 'stopping' | 'stopped' | 'lost' = 'serving';
+  hasFailed = false;
   silentMs = 0;
   /** It has been silent for `hostTimeout`. */
   isOverdue = false;

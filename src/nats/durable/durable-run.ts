@@ -1,7 +1,7 @@
 import { type Destination, streamFrom } from '../../compose/feed-request.js';
 import type { Broker, Connector } from '../../contract/broker.js';
 import type { OpenSource, SourceSink } from '../../contract/source.js';
-import { OptionError } from '../../errors/error-classes.js';
+import { OptionError, PoolClosedError } from '../../errors/error-classes.js';
 import { DEFAULT_BYTES } from '../../pool/byte-limit.js';
 import type { RunCore } from '../../pool/mission-run.js';
 import type { Ending, FeedHandle } from '../../pool/pool-types.js';
@@ -38,6 +38,8 @@ export class DurableRun {
   /** What went wrong with the server, the lead or the streams. */
   private fault: Ending;
   private isCutOff = false;
+  /** The run was drained before the end of its scheduler. */
+  private isCutShort = false;
   /** Set once the run is ending here: cuts that short. */
   private hurry: (() => void) | undefined;
   private endWhenWon: (() => void) | undefined;
@@ -91,9 +93,13 @@ export class DurableRun {
       giveUp: (early) => engine.giveUp(early),
       terminate: (...how) => engine.terminate(...how),
       close: (done, early) => {
-        if (!early?.isWanted || !this.leading?.leader.takeover) return engine.close(done, early);
+        const close = (): void => {
+          this.isCutShort ||= early !== undefined && !this.intake?.source.isSpent();
+          engine.close(done, early);
+        };
+        if (!early?.isWanted || !this.leading?.leader.takeover) return close();
         engine.resume();
-        this.intake?.source.whenCaughtUp(() => engine.close(done, early));
+        this.intake?.source.whenCaughtUp(close);
       },
     };
   }
@@ -199,10 +205,13 @@ export class DurableRun {
       store.timers.after(this.options.leaseTimeout, close);
       return this.election?.withdraw(close);
     }
-    this.hurry = endRun(
-      { store, crew, ...leading, ending, fault, isCutOff: this.isCutOff, isKept: ending !== undefined && this.isKept },
-      close,
-    );
+    const { isCutOff, isCutShort } = this;
+    // A drained run completes for its own subscribers. Other controllers must not take that part for the whole.
+    const recorded =
+      ending ??
+      (isCutShort ? { error: new PoolClosedError('it was drained before the end of its scheduler') } : undefined);
+    const isKept = this.isKept && (ending !== undefined || (isCutShort && isRepeatable(this.options)));
+    this.hurry = endRun({ store, crew, ...leading, ending: recorded, fault, isCutOff, isKept }, close);
   }
 }
 

@@ -12,11 +12,11 @@ import { ObserverHub } from '../../dispatch/observer-hub.js';
 import { SpawnError, TeardownError } from '../../errors/error-classes.js';
 import type { Loss } from '../../link/link.js';
 import { windowLinks } from '../../link/window-link.js';
-import { noWorkersError, replacementWarning } from '../../pool/worker-events.js';
+import { describeLoss, noWorkersError, replacementWarning } from '../../pool/worker-events.js';
 import { PoolMembership } from '../../quorum/pool-members.js';
 import type { PrintedBy } from '../../runtime/platform-types.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
-import type { RunningLease } from '../../wire/shared-lease-state.js';
+import { elapsedMs, type RunningLease } from '../../wire/shared-lease-state.js';
 import type { UpFrame } from '../../wire/worker-frames.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
 import { newHostWorker } from './host-model.js';
@@ -116,7 +116,13 @@ export class HostCrew implements CrewEvents {
   lost(id: WorkerId, loss: Loss, running: readonly RunningLease[] | undefined): void {
     const { reason, cause } = loss;
     const worker = this.relay.scheduler.workers.get(id);
-    this.counts.lostWorkers++;
+    const { counts } = this;
+    counts.lostWorkers++;
+    for (const lease of running ?? []) {
+      counts.done++;
+      counts.failed++;
+      counts.busyMs += elapsedMs(lease, this.clock.now());
+    }
     this.observers.workerLost(id, loss);
     if (worker) this.relay.workerLost(worker, loss, running);
     if (loss.isPermanent) this.events.failed(new SpawnError(reason, { cause }));
@@ -143,6 +149,7 @@ export class HostCrew implements CrewEvents {
   }
 
   noWorkersLeft(loss: Loss): void {
-    this.events.failed(noWorkersError(loss));
+    // Controllers and the command show only the message.
+    this.events.failed(noWorkersError({ ...loss, reason: describeLoss(loss) }));
   }
 }

@@ -17,6 +17,7 @@ import { silenceAfterOutage } from '../protocol/server-outages.js';
 import { allControllers, allHosts, oneHost, sessionId, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { versionWarning } from '../protocol/version-warning.js';
+import { BroadcastHistory } from './broadcast-history.js';
 import { DeletedRunDetector } from './deleted-run-detector.js';
 import { HostCrew } from './host-crew.js';
 import { batchesOf, batchOfLease } from './host-model.js';
@@ -36,6 +37,7 @@ export class HostLifecycle implements WorkerHost {
   /** Unlike the name, it is new after each start. */
   private readonly hostId: string;
   private readonly crew: HostCrew;
+  private readonly broadcasts: BroadcastHistory;
   private readonly sessions = new Map<string, HostSession>();
   private readonly disconnect: (done: () => void) => void;
   private readonly timers: Timers;
@@ -59,6 +61,7 @@ export class HostLifecycle implements WorkerHost {
       changed: () => this.update(),
       failed: (error) => this.fail(error),
     });
+    this.broadcasts = new BroadcastHistory(this.crew.crew, this.timers);
     this.quorum$ = this.crew.membership.quorum$;
     this.logs$ = this.crew.logs$.asObservable();
     this.status$ = statusStream(this);
@@ -155,7 +158,10 @@ export class HostLifecycle implements WorkerHost {
     const ofRun = terms.run && all.find((each) => each.terms.run?.runId === terms.run?.runId && each.isInheritable);
     // A controller that was replaced has no say.
     if ((ofRun?.terms.run?.epoch ?? 0) > (terms.run?.epoch ?? 0)) return;
-    if (notice.type === 'part') return this.parted(own ?? ofRun, notice.parting);
+    if (notice.type === 'part') {
+      this.broadcasts.forget(terms.controller);
+      return this.parted(own ?? ofRun, notice.parting);
+    }
     this.watchRun();
     if (own) own.silentMs = 0;
     else if (ofRun || (this.crew.isReady && this.stage === 'open')) this.join(terms, ofRun);
@@ -172,9 +178,11 @@ export class HostLifecycle implements WorkerHost {
       name: this.host,
       slots: options.slots,
       crew,
+      broadcasts: this.broadcasts,
       details: () => this.details(),
       closed: () => {
         if (!sessions.delete(id)) return;
+        this.broadcasts.forgetLater(terms.controller);
         this.shareWindow();
         this.update();
       },
@@ -235,8 +243,12 @@ export class HostLifecycle implements WorkerHost {
 
   private fail(error: unknown): void {
     if (error instanceof TeardownError && this.isTerminated) return;
+    const reason = describeThrown(error);
+    // A notice, because the failure may be that nothing can be stored.
+    if (!this.failure)
+      for (const each of this.sessions.values()) each.notify({ type: 'failed', session: each.id, reason });
     this.failure ??= { error };
-    void this.leave(describeThrown(error));
+    void this.leave(reason);
   }
 
   private leave(why: string | undefined): Promise<void> {

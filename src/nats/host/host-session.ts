@@ -20,6 +20,7 @@ import { serverCheck } from '../protocol/server-outages.js';
 import { oneController, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
+import type { BroadcastHistory } from './broadcast-history.js';
 import type { HostCrew } from './host-crew.js';
 import {
   type Batch,
@@ -44,6 +45,7 @@ export interface SessionHost {
   readonly name: string;
   readonly slots: number;
   readonly crew: HostCrew;
+  readonly broadcasts: BroadcastHistory;
   details(): HostDetails;
   /** The session has closed. */
   closed(session: HostSession): void;
@@ -215,8 +217,8 @@ export class HostSession implements Tenant {
   }
 
   private receive(message: DownMessage): void {
-    const { relay, crew } = this.host.crew;
-    if (message.type === 'broadcast') return crew.broadcast(message.message);
+    const { relay } = this.host.crew;
+    if (message.type === 'broadcast') return this.host.broadcasts.receive(this.terms.controller, message);
     if (message.type === 'yield') {
       for (const slot of [...this.waiting].slice(-message.count)) relay.revoke(slot, Number.POSITIVE_INFINITY);
       return;

@@ -14,7 +14,7 @@ export interface HostStatus extends HostDetails {
   readonly host: string;
   /** Number of controllers that it serves now. */
   readonly controllers: number;
-  /** Attempts that its workers have ended. */
+  /** Attempts that its workers have ended, or that were lost with a worker. */
   readonly done: number;
   /** Number of these attempts that failed. */
   readonly failed: number;

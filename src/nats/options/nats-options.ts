@@ -16,7 +16,7 @@ import type { SharedLimits } from './shared-limits.js';
  */
 export type NatsConnect = string | ConnectionOptions | NatsConnection | InlineNats;
 
-/** What happens to a run that ends early, by unsubscribing, `signal`, `terminate` or an error: `cancel` aborts its tasks and deletes everything stored, `keep` keeps it for a controller that continues the run. After a `ConnectionError` or a `ReplacedError` everything is kept in both cases. */
+/** What happens to a run that ends early, by unsubscribing, `signal`, `drain`, `terminate` or an error: `cancel` aborts its tasks and deletes everything stored, `keep` keeps it for a controller that continues the run. After a `ConnectionError` or a `ReplacedError` everything is kept in both cases. */
 export type WhenLeft = 'cancel' | 'keep';
 
 /** Options that `natsPool` and `openNatsPool` share: those of a pool that concern its tasks, and the way to its hosts. */

@@ -36,7 +36,10 @@ export class Channel<Out, In> {
   /** Number of packets that have come, without a gap. */
   received = 0;
   private readonly config: ChannelConfig<In>;
-  private readonly window = new SendWindow((packet) => this.config.broker.free?.(packet));
+  private readonly window = new SendWindow(
+    () => this.config.clock.now(),
+    (packet) => this.config.broker.free?.(packet),
+  );
   private readonly reassembler = new Reassembler();
   private readonly codec = new MessageCodec();
   private readonly timers: Timers;
@@ -90,9 +93,11 @@ export class Channel<Out, In> {
   open(): void {
     const { broker, subject } = this.config;
     this.isDirect = true;
-    this.window.open((packet) => {
+    this.window.open((packet, sequence) => {
       broker.publish(subject, packet);
-      this.probeSoon();
+      // By itself the other end confirms only much more than this.
+      if (this.window.isCongested && sequence === this.window.sent - 1) this.probe();
+      else this.probeSoon();
     });
   }
 
@@ -111,10 +116,11 @@ export class Channel<Out, In> {
       throw new RangeError(`${size} that can travel between machines: send a path or a key instead of the data`);
     }
     const size = LENGTH_BYTES + bytes;
-    const travelsAlone = parts.length > 1 || size > this.bodyBytes;
-    if (travelsAlone || this.outboxBytes + size > this.bodyBytes) this.flush();
+    const bodyBytes = Math.min(this.packetBytes, this.window.packetBytes) - MAX_HEADER_BYTES;
+    const travelsAlone = parts.length > 1 || size > bodyBytes;
+    if (travelsAlone || this.outboxBytes + size > bodyBytes) this.flush();
     if (travelsAlone) {
-      const pieces = piecesOf(parts, this.bodyBytes);
+      const pieces = piecesOf(parts, bodyBytes);
       for (const [index, piece] of pieces.entries()) this.push('piece', piece, index, pieces.length);
       return;
     }
@@ -149,10 +155,6 @@ export class Channel<Out, In> {
     this.isClosed = true;
     this.window.close();
     this.timers.stop();
-  }
-
-  private get bodyBytes(): number {
-    return Math.min(this.packetBytes, this.window.size / 4) - MAX_HEADER_BYTES;
   }
 
   private receiveInOrder(packet: Packet, position: number): void {

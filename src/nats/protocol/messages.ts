@@ -54,6 +54,8 @@ export type HostNotice =
   /** Asks for an invitation. */
   | { readonly type: 'available'; readonly hostId: string }
   | { readonly type: 'parted'; readonly session: string }
+  /** The host is about to leave because of an error. */
+  | { readonly type: 'failed'; readonly session: string; readonly reason: string }
   | LogMessage
   | Heartbeat;
 
@@ -94,12 +96,15 @@ export interface BatchMessage {
   readonly keepsWorker: boolean;
 }
 
+/** `index` counts the broadcasts of a controller, from 0. */
+export type BroadcastMessage = Extract<DownFrame, { type: 'broadcast' }> & { readonly index: number };
+
 /** From a controller to a host, in a channel: once, and in order. */
 export type DownMessage =
   | BatchMessage
   | (Extract<DownFrame, { type: 'credit' | 'return' }> & { readonly slot: WorkerId })
   | (Extract<DownFrame, { type: 'abort' }> & { readonly slot: WorkerId; readonly graceMs: number })
-  | Extract<DownFrame, { type: 'broadcast' }>
+  | BroadcastMessage
   /** Asks for the tasks of up to `count` slots that wait for a worker, because another host has room. */
   | { readonly type: 'yield'; readonly count: number }
   /** Nothing more will come for a slot that was lost. */

@@ -1,5 +1,6 @@
 import { ArrayQueue } from '../../collections/array-queue.js';
 import type { BrokerStream, StreamFault } from '../../contract/broker.js';
+import { CongestionWindow, INITIAL_WINDOW_BYTES } from './congestion-window.js';
 import type { Timers } from './timers.js';
 
 /** Bytes that a channel has under way at most. */
@@ -22,19 +23,31 @@ export class SendWindow {
   confirmed = 0;
   /** Bytes that are not confirmed, sent or not. */
   backlog = 0;
-  /** Bytes that may be under way. */
+  /** Bytes that the receiver allows to be under way. */
   size: number = WINDOW_BYTES;
   private readonly waiting = new ArrayQueue<Uint8Array>();
   /** The packets from `confirmed` to `sent`. One that is confirmed before its turn leaves a gap. */
   private readonly underWay = new ArrayQueue<Uint8Array | undefined>();
   private bytesUnderWay = 0;
   private readonly waiters = new ArrayQueue<{ readonly until: number; done(): void }>();
+  private readonly congestion: CongestionWindow;
   private transmit: Transmit | undefined;
   private readonly free: ((packet: Uint8Array) => void) | undefined;
 
   /** @param free - gets each packet that is confirmed */
-  constructor(free?: (packet: Uint8Array) => void) {
+  constructor(now: () => number, free?: (packet: Uint8Array) => void) {
+    this.congestion = new CongestionWindow(now);
     this.free = free;
+  }
+
+  /** The largest packet that suits both the receiver and the line. */
+  get packetBytes(): number {
+    return Math.min(this.size / 4, Math.max(INITIAL_WINDOW_BYTES, Math.floor(this.congestion.size / 4)));
+  }
+
+  /** Whether the line is not known to carry more than is under way. */
+  get isCongested(): boolean {
+    return this.bytesUnderWay >= INITIAL_WINDOW_BYTES && this.bytesUnderWay >= this.congestion.size;
   }
 
   /** Begins to send. */
@@ -54,6 +67,7 @@ export class SendWindow {
     const packet = this.underWay.at(sequence - this.confirmed);
     if (!packet) return;
     const bytes = packet.length;
+    if (this.backlog >= INITIAL_WINDOW_BYTES) this.congestion.confirmed(bytes);
     this.free?.(packet);
     this.underWay.set(sequence - this.confirmed, undefined);
     this.bytesUnderWay -= bytes;
@@ -82,7 +96,7 @@ export class SendWindow {
   }
 
   private fill(): void {
-    while (this.transmit && this.waiting.size > 0 && this.bytesUnderWay < this.size) {
+    while (this.transmit && this.waiting.size > 0 && this.bytesUnderWay < this.size && !this.isCongested) {
       const packet = this.waiting.take();
       this.underWay.push(packet);
       this.bytesUnderWay += packet.length;

@@ -66,7 +66,10 @@ it('tasks and results that were on their way arrive once', async () => {
     ordered: true,
     resultCapacity: 200,
     async processResult(n: number) {
-      if (n % 500 === 250) await server().kill().then(server().start);
+      if (n % 500 === 250)
+        await server()
+          .kill()
+          .then(() => server().start());
       return n;
     },
   });

@@ -97,3 +97,11 @@ it('sends typed arrays as they were at the call, in order, wherever the pieces a
     runs(30),
   );
 });
+
+it('opens its window within a few round trips on a fast line', () => {
+  const { clock, a, b } = connected({ maxMessageBytes: 2 ** 20 });
+  a.channel.send(new Uint8Array(WINDOW_BYTES));
+  clock.maxFrames = 20;
+  clock.flush();
+  expect(b.got.length).toBe(1);
+});

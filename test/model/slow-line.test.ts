@@ -1,0 +1,36 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
+import { chores, pass, settle, sleep, withFleet } from '../support/fleet/fleet.js';
+import { latest } from '../support/mission.js';
+
+/** All that controllers publish goes through one line. */
+function throttleControllers(bytesPerMs: number): void {
+  const { publish } = InlineConnection.prototype;
+  let freeAt = 0;
+  const spy = vi.spyOn(InlineConnection.prototype, 'publish').mockImplementation(function (
+    this: InlineConnection,
+    subject,
+    bytes,
+  ) {
+    if (this.client.role === 'host') return publish.call(this, subject, bytes);
+    freeAt = Math.max(freeAt, Date.now()) + Math.ceil(bytes.length / bytesPerMs);
+    void sleep(freeAt - Date.now()).then(() => publish.call(this, subject, bytes));
+  });
+  onTestFinished(() => spy.mockRestore());
+}
+
+it('on a slow line, large tasks do not hold up the signs of life of a controller', () =>
+  withFleet(async (fleet) => {
+    throttleControllers(200);
+    const tasks = chores(4, { ms: 20_000, padding: ' '.repeat(1e6) });
+    for (const _ of tasks) fleet.host();
+    const pool = fleet.open();
+    await pass(1_000);
+    await settle(
+      'the calls have ended',
+      tasks.map((task) => pool.run(task)),
+    );
+    expect(latest(pool.status$)).toMatchObject({ done: 4, lostWorkers: 0 });
+    // The bytes alone take 20 s.
+    expect(fleet.executions.at(-1)?.from).toBeLessThan(23_000);
+  }));
