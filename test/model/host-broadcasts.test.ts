@@ -1,6 +1,6 @@
 import { inlineWorker } from 'rearguard/testing';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type Chore, type Fleet, pass, settle, withFleet } from '../support/fleet/fleet.js';
+import { describe, expect, it } from 'vitest';
+import { type Chore, type Fleet, pass, settle, warnings, withFleet } from '../support/fleet/fleet.js';
 
 /** Starts a host that has a new worker after each task. Returns what its workers hear. */
 function listeningHost(fleet: Fleet): unknown[] {
@@ -52,10 +52,42 @@ describe('broadcasts', () => {
     }),
   );
 
+  it.each([1, 200_000])('of %i bytes arrive although their pool is closed at once', (length) =>
+    withFleet(
+      async (fleet) => {
+        const heard = listeningHost(fleet);
+        const pool = fleet.open();
+        await pass(100);
+        pool.broadcast(' '.repeat(length));
+        await settle('the pool is closed', [pool.close()]);
+        expect(heard.length).toBe(1);
+      },
+      { delay: 5 },
+    ),
+  );
+
+  it('are refused at once if they are too large, although there is no host yet', () =>
+    withFleet(async (fleet) => {
+      expect(() => fleet.open().broadcast(new Uint8Array(2 ** 27))).toThrow(RangeError);
+    }));
+
+  it('do not fail a pool that may not be to blame', () =>
+    withFleet(async (fleet) => {
+      warnings();
+      listeningHost(fleet);
+      const [sender, other] = [fleet.open(), fleet.open()];
+      other.broadcast('good');
+      await pass(100);
+      sender.broadcast('bad');
+      await pass(1_000);
+      await settle('the sender is closed', [sender.close()]);
+      listeningHost(fleet);
+      expect(await settle('a new host has answered', [other.run({ name: 'b' })])).toMatchObject([{ value: 'b' }]);
+    }));
+
   it('fail their pool if they end every host, and other pools are told why', () =>
     withFleet(async (fleet) => {
-      const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-      onTestFinished(() => warn.mockRestore());
+      const told = warnings();
       listeningHost(fleet);
       listeningHost(fleet);
       const [sender, other] = [fleet.open(), fleet.open()];
@@ -67,7 +99,7 @@ describe('broadcasts', () => {
         name: 'SpawnError',
         message: expect.stringContaining('no such setting'),
       });
-      expect(`${warn.mock.calls}`).toMatch(/host h1 .*failed in onBroadcast/);
+      expect(`${told}`).toMatch(/host h1 .*failed in onBroadcast/);
       listeningHost(fleet);
       expect(await settle('a new host has answered', [other.run({ name: 'b' })])).toMatchObject([{ value: 'b' }]);
     }));

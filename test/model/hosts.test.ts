@@ -1,13 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
-import { chores, consume, pass, resultsOf, settle, sleep, withFleet } from '../support/fleet/fleet.js';
+import { chores, consume, pass, resultsOf, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
-
-const warnings = () => {
-  const spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => spy.mockRestore());
-  return spy.mock.calls;
-};
 
 describe('a host', () => {
   it('counts an attempt that costs it a worker', () =>

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
-import { chores, pass, settle, sleep, withFleet } from '../support/fleet/fleet.js';
+import { chores, pass, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 
 /** All that controllers publish goes through one line. */
@@ -34,3 +34,15 @@ it('on a slow line, large tasks do not hold up the signs of life of a controller
     // The bytes alone take 20 s.
     expect(fleet.executions.at(-1)?.from).toBeLessThan(23_000);
   }));
+
+it('a line that is too slow for the lease gives a warning', () =>
+  withFleet(
+    async (fleet) => {
+      const told = warnings();
+      fleet.run(chores(1), { leaseTimeout: 1_000 });
+      await pass(20_000);
+      expect(told).toHaveLength(1);
+      expect(`${told}`).toContain('raise leaseTimeout');
+    },
+    { delay: 400 },
+  ));

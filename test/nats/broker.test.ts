@@ -1,5 +1,5 @@
 import { jetstreamManager } from '@nats-io/jetstream';
-import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { connect, type Msg, type NatsConnection } from '@nats-io/transport-node';
 import { inlineNats } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../../scripts/nats-server.mjs';
@@ -133,7 +133,7 @@ describe('a stream', () => {
 });
 
 describe('a reader', () => {
-  it('begins again with a small window if its pings wait behind the messages', async () => {
+  it('begins again with a small window if answers wait behind the messages', async () => {
     const nc = await client();
     const stream = streamOf(await connectBroker(nc).broker, 'crowded');
     await stream.create();
@@ -141,8 +141,11 @@ describe('a reader', () => {
     while (sequences.length < 16) sequences.push(await stream.append(500_000));
     vi.useFakeTimers({ toFake: ['setInterval'] });
     onTestFinished(() => void vi.useRealTimers());
-    const flush = nc.flush.bind(nc);
-    vi.spyOn(nc, 'flush').mockImplementation(() => flush().then(() => void vi.advanceTimersByTime(1_000)));
+    const publish = nc.publish.bind(nc);
+    vi.spyOn(nc, 'publish').mockImplementation((subject, ...rest) => {
+      publish(subject, ...rest);
+      if (subject.includes('STREAM.INFO')) vi.advanceTimersByTime(1_000);
+    });
     const subscribe = vi.spyOn(nc, 'subscribe');
     expect(await stream.follow(1).upTo(16)).toEqual(sequences);
     expect(subscribe.mock.calls.length).toBeGreaterThan(1);
@@ -168,6 +171,20 @@ describe('a reader', () => {
       subscribe(subject, {
         callback: (error, message) => void (message.data.length === lost || options?.callback?.(error, message)),
       }),
+    );
+    expect(await stream.follow(1).upTo(3)).toEqual([1, 2, 3]);
+  });
+
+  it('does not take a gap for a purge before a new consumer has seen it', async () => {
+    const nc = await client();
+    const stream = streamOf(await connectBroker(nc).broker, 'skipping');
+    await stream.create();
+    for (const bytes of [1, 2, 3]) await stream.append(bytes);
+    const subscribe = nc.subscribe.bind(nc);
+    const skipping = (message: Msg) =>
+      Object.create(message, { reply: { value: message.reply?.replace('.1.2.2.', '.1.3.2.') } });
+    vi.spyOn(nc, 'subscribe').mockImplementationOnce((subject, options) =>
+      subscribe(subject, { callback: (error, message) => options?.callback?.(error, skipping(message)) }),
     );
     expect(await stream.follow(1).upTo(3)).toEqual([1, 2, 3]);
   });

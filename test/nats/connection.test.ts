@@ -103,6 +103,9 @@ describe('a user who may not do everything', () => {
     await expect(lastValueFrom(pool$)).rejects.toThrow(/JetStream not enabled for account/i);
   });
 
+  it('is told that the server has no TLS if its address asks for it', () =>
+    expectBothToFail(server().url.replace('nats:', 'tls:'), /the server offers no TLS/));
+
   it('is told that the server has no TLS', () =>
     expectBothToFail({ ...as('limited'), tls: {} }, /the server offers no TLS/));
 });

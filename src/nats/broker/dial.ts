@@ -19,7 +19,7 @@ const DEFAULTS: ConnectionOptions = {
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /does not support 'tls'|'tls' is not available/,
-    'the server offers no TLS; turn it on there, or connect without the option tls',
+    'the server offers no TLS; turn it on there, or connect without tls:// and the option tls',
   ],
   [
     /doesn't exist|ENOENT|EACCES: permission denied, open|EISDIR/,
@@ -44,10 +44,18 @@ export async function dial(
   signal: AbortSignal,
 ): Promise<NatsConnection> {
   const options = typeof given === 'string' ? { servers: given.split(',').map((server) => server.trim()) } : given;
+  const tls = [options.servers ?? []].flat().some((server) => /^tls:\/\//i.test(server)) && { tls: options.tls ?? {} };
   const until = performance.now() + CONNECT_TIMEOUT_MS;
   for (;;) {
     try {
-      return await connect({ name, ...DEFAULTS, ...options, maxReconnectAttempts: -1, waitOnFirstConnect: false });
+      return await connect({
+        name,
+        ...DEFAULTS,
+        ...options,
+        ...tls,
+        maxReconnectAttempts: -1,
+        waitOnFirstConnect: false,
+      });
     } catch (cause) {
       const advice = adviceFor(cause);
       const isLate = performance.now() > until && !options.waitOnFirstConnect;

@@ -7,6 +7,10 @@ import { type ApiError, faultOf, NO_ANSWER, NO_JETSTREAM, NO_RESPONDERS } from '
 const TICK_MS = 250;
 /** Counts from when the server is known to have the request. On a slow line, another try would only wait behind it. */
 const TIMEOUT_MS = 1_250;
+/** The line may also be slow behind that server, so the limit grows with the time that answers take, up to this much. */
+const MAX_ANSWER_MS = 15_000;
+/** A slow answer counts for less with each quicker one. */
+const FADING = 0.75;
 
 interface Pending {
   readonly subject: string;
@@ -23,6 +27,8 @@ export class JetStreamRequests {
   /** The last request that a ping has followed, and the last one whose ping has come back. */
   private pingedId = 0;
   private arrivedId = 0;
+  private ticks = 0;
+  private answerMs = 0;
   private hasSucceeded = false;
   private timer: NodeJS.Timeout | undefined;
 
@@ -42,10 +48,10 @@ export class JetStreamRequests {
     const { state } = this.session;
     if (state === 'closed') return;
     const id = ++this.lastId;
-    const leftMs = state === 'connected' ? TIMEOUT_MS : 0;
+    const leftMs = state === 'connected' ? TIMEOUT_MS + 2 * this.answerMs : 0;
     this.pending.set(id, { subject, reply, leftMs });
     this.timer ??= setInterval(() => this.tick(), TICK_MS);
-    const inbox = this.inbox + id;
+    const inbox = `${this.inbox}${id}-${this.ticks}`;
     this.session.publish(subject, data, headers ? { reply: inbox, headers } : { reply: inbox });
   }
 
@@ -68,7 +74,11 @@ export class JetStreamRequests {
   }
 
   private receive(message: Msg): void {
-    const reply = this.take(Number(message.subject.slice(this.inbox.length)));
+    const [id, sentAt] = message.subject.slice(this.inbox.length).split('-');
+    // An answer that comes too late counts, too.
+    const tookMs = (this.ticks - Number(sentAt)) * TICK_MS || 0;
+    this.answerMs = Math.min(MAX_ANSWER_MS, Math.max(tookMs, FADING * this.answerMs));
+    const reply = this.take(Number(id));
     if (!reply) return;
     if (message.data.length === 0) return reply(this.session.hasLostJetStream ? NO_JETSTREAM : NO_RESPONDERS);
     const answer = message.json<{ error?: ApiError }>();
@@ -79,6 +89,7 @@ export class JetStreamRequests {
 
   private tick(): void {
     if (this.pending.size === 0) return this.clear();
+    this.ticks++;
     this.ping();
     for (const [id, request] of [...this.pending]) {
       if (id > this.arrivedId && request.leftMs > 0) continue;

@@ -4,7 +4,7 @@ import type { JetStreamRequests } from './jetstream-requests.js';
 
 interface InfoAnswer {
   readonly created: string;
-  readonly cluster?: { readonly name?: string };
+  readonly cluster?: { readonly name?: string; readonly leader?: string };
   readonly config: { readonly max_bytes: number };
   readonly state: {
     readonly first_seq: number;
@@ -32,6 +32,9 @@ const hasOldMessages = ({ created, cluster, state }: InfoAnswer): boolean =>
 
 const BEING_DELETED: StreamFault = { kind: 'unavailable', message: 'an earlier stream of this name is being deleted' };
 
+/** Without a quorum, a server answers for a stream that can store nothing. */
+const NO_LEADER: StreamFault = { kind: 'unavailable', message: 'it has no leader: too few servers are up' };
+
 const mapped =
   <A, V>(reply: Reply<V>, map: (answer: A) => V): Reply<A> =>
   (...[fault, answer]) =>
@@ -41,7 +44,12 @@ const nothing = (): undefined => undefined;
 
 /** A stream of JetStream, in files. When it is full it refuses new messages. */
 export function natsStream(requests: JetStreamRequests, name: string, subject: string): Omit<BrokerStream, 'follow'> {
-  const info: BrokerStream['info'] = (reply) => requests.call(`STREAM.INFO.${name}`, undefined, mapped(reply, infoOf));
+  const info: BrokerStream['info'] = (reply) =>
+    requests.call<InfoAnswer>(`STREAM.INFO.${name}`, undefined, (...[fault, answer]) => {
+      if (fault) reply(fault);
+      else if (answer.cluster?.name && !answer.cluster.leader) reply(NO_LEADER);
+      else reply(undefined, infoOf(answer));
+    });
 
   const remove: BrokerStream['delete'] = (reply) =>
     requests.call(`STREAM.DELETE.${name}`, undefined, mapped(reply, nothing));

@@ -9,7 +9,7 @@ const TICK_MS = 250;
 const HEARTBEAT_MS = 500;
 /** After this many ticks without a message or a heartbeat, the consumer counts as lost. */
 const SILENT_TICKS = 5;
-/** If a ping takes this many ticks, too many messages are on their way. */
+/** If a round trip takes this many ticks, too many messages are on their way. */
 const CONGESTED_TICKS = 3;
 /** The server deletes a consumer to which nobody has listened for so long. */
 const INACTIVE_MS = 2_000;
@@ -97,6 +97,8 @@ export class StreamReader {
     const sequence = Number(tokens[at]);
     // A consumer begins earlier if its server does not have the first message yet.
     if (sequence < this.next) return;
+    // A gap may end a run, so a new consumer must confirm it.
+    if (sequence > this.next && consumer.delivered > 1) return this.restart();
     this.next = sequence + 1;
     this.receive(sequence, message.data);
   }
@@ -115,8 +117,7 @@ export class StreamReader {
    */
   private allowMore(consumer: Consumer, subject: string): void {
     const askedAt = this.ticks;
-    void this.session.roundTrip().then(() => {
-      if (this.consumer !== consumer) return;
+    this.roundTrip(consumer, () => {
       if (this.ticks - askedAt >= CONGESTED_TICKS) this.restart();
       else this.session.publish(subject, '');
     });
@@ -128,8 +129,17 @@ export class StreamReader {
     if (!consumer) return this.restart();
     if (++consumer.silentTicks !== SILENT_TICKS) return;
     // On a slow line, a large message may still be on its way.
-    void this.session.roundTrip().then(() => {
-      if (this.consumer === consumer && consumer.silentTicks >= SILENT_TICKS) this.restart();
+    this.roundTrip(consumer, () => {
+      if (consumer.silentTicks >= SILENT_TICKS) this.restart();
+    });
+  }
+
+  /** Waits for an answer that comes the same way as the messages. A ping would turn back at a leaf node. */
+  private roundTrip(consumer: Consumer, done: () => void): void {
+    this.requests.call(`STREAM.INFO.${this.stream}`, undefined, (...[fault]) => {
+      if (this.consumer !== consumer) return;
+      if (fault === NO_ANSWER) this.roundTrip(consumer, done);
+      else done();
     });
   }
 

@@ -2,7 +2,15 @@ import type { SchedulerLike } from 'rxjs';
 import type { Broker } from '../../contract/broker.js';
 import { describeThrown } from '../../errors/describe-thrown.js';
 import { Channel } from '../protocol/channel.js';
-import type { ControllerNotice, HostNotice, LogMessage, Parting, Terms, UpMessage } from '../protocol/messages.js';
+import type {
+  ControllerNotice,
+  HostFailure,
+  HostNotice,
+  LogMessage,
+  Parting,
+  Terms,
+  UpMessage,
+} from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
 import { serverCheck, silenceAfterOutage } from '../protocol/server-outages.js';
 import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
@@ -12,6 +20,7 @@ import { RemoteHost } from './remote-host.js';
 
 /** So many ended sessions are remembered, so that a late packet does not begin one again. */
 const REMEMBERED = 10_000;
+const DELIVERY_POLL_MS = 10;
 
 export interface RegistryConfig {
   readonly broker: Broker;
@@ -24,7 +33,7 @@ export interface RegistryConfig {
   receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void;
   printed(message: LogMessage): void;
   changed(host: RemoteHost): void;
-  failed(host: RemoteHost, reason: string): void;
+  failed(host: RemoteHost, failure: HostFailure): void;
   /** The host may be dead, or has turned out to be alive. */
   doubted(host: RemoteHost): void;
   trusted(host: RemoteHost): void;
@@ -67,6 +76,13 @@ export class HostRegistry {
   reconnected(): void {
     for (const host of this.hosts.values()) host.silentMs = silenceAfterOutage(this.config.terms.ackWait);
     this.announce();
+  }
+
+  /** Calls `done` when the hosts have all that was sent to them, or once `isUrgent`, or after `ms`. */
+  whenDelivered(ms: number, isUrgent: () => boolean, done: () => void): void {
+    const isDelivered = [...this.hosts.values()].every(({ channel, isOverdue }) => isOverdue || channel.backlog === 0);
+    if (isDelivered || ms <= 0 || isUrgent()) return done();
+    this.timers.after(DELIVERY_POLL_MS, () => this.whenDelivered(ms - DELIVERY_POLL_MS, isUrgent, done));
   }
 
   /** Says goodbye, and calls `done` when each host has answered or fallen silent. */
@@ -136,7 +152,7 @@ export class HostRegistry {
     }
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
-    if (notice.type === 'failed') return this.config.failed(host, notice.reason);
+    if (notice.type === 'failed') return this.config.failed(host, notice);
     const { room, confirmed, storeFault, details } = notice;
     Object.assign(host, { room, confirmed, storeFault, details, mayYield: true });
     this.config.changed(host);

@@ -11,8 +11,9 @@ import { ThroughputMeter } from '../../pool/status/throughput.js';
 import { AttemptLines } from '../../runtime/node/attempt-lines.js';
 import type { DownFrame } from '../../wire/worker-frames.js';
 import type { CheckedController } from '../options/check-nats-options.js';
+import { checkMessageSize } from '../protocol/channel.js';
 import { encode } from '../protocol/codec.js';
-import type { Joined, LogMessage, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
+import type { HostFailure, Joined, LogMessage, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
 import { warnOfShortAckWait } from '../protocol/server-outages.js';
 import { SharedGate } from '../shared/shared-gate.js';
 import { HostRegistry } from './host-registry.js';
@@ -124,7 +125,7 @@ export class RemoteCrew implements PoolCrew {
         this.slots.placement.rebalance();
         this.engine.changed();
       },
-      failed: (host, reason) => this.hostFailed(host, reason),
+      failed: (host, failure) => this.hostFailed(host, failure),
       doubted: (host) => this.slots.withhold(host),
       trusted: (host) => this.slots.restore(host),
       ended: (host, reason) => this.ended(host, reason),
@@ -186,9 +187,10 @@ export class RemoteCrew implements PoolCrew {
   }
 
   broadcast(message: unknown): void {
+    const index = this.broadcasts.length;
     // Throws now, and not when a host joins.
-    encode(message);
-    const index = this.broadcasts.push(message) - 1;
+    checkMessageSize(encode({ type: 'broadcast', message, index }).length);
+    this.broadcasts.push(message);
     for (const { channel } of this.shown) channel.send({ type: 'broadcast', message, index });
   }
 
@@ -198,10 +200,16 @@ export class RemoteCrew implements PoolCrew {
     );
   }
 
-  stop(): void {
+  stop(abort?: unknown): void {
     if (this.isStopping) return;
     this.isStopping = true;
-    this.leader.stopped();
+    if (abort || !this.registry || this.broadcasts.length === 0) return this.leader.stopped();
+    // No answer shows that the last broadcasts have arrived.
+    this.registry.whenDelivered(
+      this.options.stopTimeout,
+      () => this.isInHaste,
+      () => this.leader.stopped(),
+    );
   }
 
   terminate(): void {
@@ -274,13 +282,12 @@ export class RemoteCrew implements PoolCrew {
     return fits;
   }
 
-  private hostFailed(host: RemoteHost, reason: string): void {
+  private hostFailed(host: RemoteHost, { reason, isByBroadcast }: HostFailure): void {
     const message = `host ${host.name || host.hostId} of the pool ${this.options.name} has failed: ${reason}`;
     host.hasFailed = true;
     const isLast = [...this.shown].every(({ phase, hasFailed }) => hasFailed || phase !== 'serving');
     // Each host that starts would get the same broadcasts.
-    if (isLast && this.broadcasts.length > 0 && reason.includes('failed in onBroadcast'))
-      this.leader.failed(new SpawnError(message));
+    if (isLast && isByBroadcast) this.leader.failed(new SpawnError(message));
     else this.engine.stages.warn(message);
   }
 

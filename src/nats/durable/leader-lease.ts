@@ -1,3 +1,4 @@
+import { warn } from '#platform';
 import { ReplacedError } from '../nats-errors.js';
 import { readPacket } from '../protocol/packet.js';
 import type { Lead } from './leader-election.js';
@@ -6,6 +7,8 @@ import { recordPackets, type StateRecord } from './state-record.js';
 
 /** Records that a snapshot has replaced are deleted when there are so many. */
 const PURGE_AFTER = 64;
+/** So many late renewals in a row are no outage, but a line that is too slow. */
+const LATE_RENEWALS = 5;
 
 /** Writes the records of the leader, one at a time. Each renews its lease. */
 export class LeaderLease {
@@ -19,6 +22,7 @@ export class LeaderLease {
   private renewedAt: number;
   /** Until when this controller has heard from the server without a break since then. */
   private awakeUntil: number;
+  private lateRenewals = 0;
   private snapshotAt = 0;
   private purgedBefore = 0;
   private bytesSincePurge = Number.POSITIVE_INFINITY;
@@ -72,6 +76,7 @@ export class LeaderLease {
     const stored = (): void => {
       this.last++;
       this.renewedAt = beganAt;
+      this.warnIfAlwaysLate();
       this.bytesSincePurge += packet.length;
       this.behindSince = undefined;
       done();
@@ -86,6 +91,15 @@ export class LeaderLease {
       });
     if (isCertain) attempt();
     else this.verify(stored, attempt);
+  }
+
+  private warnIfAlwaysLate(): void {
+    const { name, leaseTimeout } = this.store.options;
+    this.lateRenewals = this.isCertain ? 0 : this.lateRenewals + 1;
+    if (this.lateRenewals === LATE_RENEWALS)
+      warn(
+        `the pool ${name} is held up, because the server takes too long to renew its lease: raise leaseTimeout, which is ${leaseTimeout} ms`,
+      );
   }
 
   /** Finds out what follows the last message that is known to be stored: one whose reply was lost, nothing, or another leader. */

@@ -45,6 +45,7 @@ export class ResumingSource implements Source {
   private ending: (() => void) | undefined;
   private caughtUp: (() => void) | undefined;
   private isClosed = false;
+  private wasSpent = false;
   private isPumping = false;
   /** Schedulers in threads of their own that have not stopped. */
   private threads = 0;
@@ -112,7 +113,10 @@ export class ResumingSource implements Source {
   }
 
   isSpent(): boolean {
-    return this.isStarted && !this.hasBacklog && (this.ending !== undefined || (this.inner?.isSpent?.() ?? false));
+    // An iterator can be asked only once.
+    this.wasSpent ||=
+      this.isStarted && !this.hasBacklog && (this.ending !== undefined || (this.inner?.isSpent?.() ?? false));
+    return this.wasSpent;
   }
 
   request(count: number): void {

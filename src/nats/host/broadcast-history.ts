@@ -27,6 +27,10 @@ export class BroadcastHistory {
     this.crew.broadcast(message);
   }
 
+  isOnlySender(controller: string): boolean {
+    return this.known.size === 1 && this.known.has(controller);
+  }
+
   forget(controller: string): void {
     if (!this.known.delete(controller)) return;
     const { crew, senders } = this;

@@ -244,11 +244,18 @@ export class HostLifecycle implements WorkerHost {
   private fail(error: unknown): void {
     if (error instanceof TeardownError && this.isTerminated) return;
     const reason = describeThrown(error);
-    // A notice, because the failure may be that nothing can be stored.
-    if (!this.failure)
-      for (const each of this.sessions.values()) each.notify({ type: 'failed', session: each.id, reason });
+    if (!this.failure) this.tellFailure(reason);
     this.failure ??= { error };
     void this.leave(reason);
+  }
+
+  /** Uses notices, because the failure may be that nothing can be stored. */
+  private tellFailure(reason: string): void {
+    for (const each of this.sessions.values()) {
+      const isByBroadcast =
+        reason.includes('failed in onBroadcast') && this.broadcasts.isOnlySender(each.terms.controller);
+      each.notify({ type: 'failed', session: each.id, reason, isByBroadcast });
+    }
   }
 
   private leave(why: string | undefined): Promise<void> {

@@ -12,6 +12,13 @@ const MAX_MESSAGE_BYTES = 128 * MIB;
 /** How often the other end is asked about packets that it has not confirmed. */
 const PROBE_MS = 100;
 
+export function checkMessageSize(bytes: number): void {
+  if (bytes > MAX_MESSAGE_BYTES) {
+    const size = `${Math.ceil(bytes / MIB)} MiB are more than the ${MAX_MESSAGE_BYTES / MIB} MiB`;
+    throw new RangeError(`${size} that can travel between machines: send a path or a key instead of the data`);
+  }
+}
+
 export interface ChannelConfig<In> {
   readonly broker: Broker;
   readonly clock: SchedulerLike;
@@ -111,10 +118,7 @@ export class Channel<Out, In> {
     if (this.isClosed) return;
     const parts = this.codec.write(message);
     const bytes = sizeOf(parts);
-    if (bytes > MAX_MESSAGE_BYTES) {
-      const size = `${Math.ceil(bytes / MIB)} MiB are more than the ${MAX_MESSAGE_BYTES / MIB} MiB`;
-      throw new RangeError(`${size} that can travel between machines: send a path or a key instead of the data`);
-    }
+    checkMessageSize(bytes);
     const size = LENGTH_BYTES + bytes;
     const bodyBytes = Math.min(this.packetBytes, this.window.packetBytes) - MAX_HEADER_BYTES;
     const travelsAlone = parts.length > 1 || size > bodyBytes;

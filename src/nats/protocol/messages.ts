@@ -54,10 +54,18 @@ export type HostNotice =
   /** Asks for an invitation. */
   | { readonly type: 'available'; readonly hostId: string }
   | { readonly type: 'parted'; readonly session: string }
-  /** The host is about to leave because of an error. */
-  | { readonly type: 'failed'; readonly session: string; readonly reason: string }
+  | HostFailure
   | LogMessage
   | Heartbeat;
+
+/** The host is about to leave because of an error. */
+export interface HostFailure {
+  readonly type: 'failed';
+  readonly session: string;
+  readonly reason: string;
+  /** A broadcast of this controller has ended all its workers. */
+  readonly isByBroadcast: boolean;
+}
 
 /** A line of a worker. In a stored run it is a notice, so that lines never take the room of results. */
 export interface LogMessage {

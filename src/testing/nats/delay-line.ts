@@ -1,24 +1,25 @@
-import { asyncScheduler, type Subscription } from 'rxjs';
+import { asyncScheduler } from 'rxjs';
 import { ArrayQueue } from '../../collections/array-queue.js';
+import { type CancelTimer, timersOf } from '../../crew/timers.js';
 import { soon } from '../../link/inline/simulated-channel.js';
 
 /** One direction of a connection. As with TCP, no message overtakes another. */
 export class DelayLine {
   private readonly underWay = new ArrayQueue<{ readonly arrive: () => void; readonly due: number }>();
-  private timer: Subscription | undefined;
+  private timer: CancelTimer | undefined;
   private isCut = false;
 
   send(arrive: () => void, ms: number): void {
     if (this.isCut) return;
     if (this.timer) this.underWay.push({ arrive, due: asyncScheduler.now() + ms });
-    else if (ms > 0) this.timer = asyncScheduler.schedule(() => this.release(arrive), ms);
+    else if (ms > 0) this.timer = timersOf(asyncScheduler)(() => this.release(arrive), ms);
     else soon(() => this.isCut || arrive());
   }
 
   /** Loses what is under way, and all that follows. */
   cut(): void {
     this.isCut = true;
-    this.timer?.unsubscribe();
+    this.timer?.();
     this.underWay.clear();
   }
 

@@ -1,11 +1,12 @@
 import { asyncScheduler, Subscription } from 'rxjs';
 import type { Broker, BrokerClient, BrokerStream, Reply } from '../../contract/broker.js';
+import { timersOf } from '../../crew/timers.js';
 import { soon } from '../../link/inline/simulated-channel.js';
 import { DelayLine } from './delay-line.js';
 import type { Conditions, InlineMessage } from './inline-nats-options.js';
 import { type Answer, fault, type StreamStore } from './stream-store.js';
 
-/** How long a request waits for its answer. */
+/** How long a request waits for an answer that is lost. */
 const REQUEST_MS = 1_500;
 /** How long a reader of a stream takes to notice that it has missed a message. */
 const GAP_MS = 100;
@@ -148,17 +149,23 @@ export class InlineConnection implements Broker {
   }
 
   private request<V>(serve: () => Answer<V>, reply: Reply<V>): void {
-    const timer = asyncScheduler.schedule(() => reply(...fault('unavailable', 'timeout')), REQUEST_MS);
-    this.requests.add(timer);
+    const { socket } = this;
+    const open = new Subscription();
+    let isUnderWay = true;
     const settle = (answer: Answer<V>): void => {
-      if (timer.closed) return;
-      timer.unsubscribe();
+      if (open.closed) return;
+      open.unsubscribe();
       reply(...answer);
     };
-    if (!this.socket) return soon(() => settle(fault('unavailable', 'not connected')));
-    this.send('to-server', () => {
+    // As on a real connection, a request does not fail because the line is slow.
+    const check = (): void => (isUnderWay && socket === this.socket ? wait() : settle(fault('unavailable', 'timeout')));
+    const wait = (): void => open.add(timersOf(asyncScheduler)(check, REQUEST_MS));
+    this.requests.add(open);
+    if (!socket) return soon(() => settle(fault('unavailable', 'not connected')));
+    wait();
+    isUnderWay = this.send('to-server', () => {
       const answer = serve();
-      this.send('from-server', () => settle(answer));
+      isUnderWay = this.send('from-server', () => settle(answer));
     });
   }
 

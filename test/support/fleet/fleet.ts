@@ -4,7 +4,7 @@ import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
 import type { InlineClient, InlineMessage, InlineNats, InlineNatsOptions, LinkFault } from 'rearguard/testing';
 import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
-import { expect, vi } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
 import { StreamStore } from '../../../src/testing/nats/stream-store.js';
 import { latest, workersIn } from '../mission.js';
 
@@ -261,3 +261,10 @@ export function blackout({ role, from, ms }: { role: string; from: number; ms: n
     return message.name === victim && Date.now() >= from && Date.now() < from + ms;
   };
 }
+
+/** Collects the warnings of the process until the test ends. */
+export const warnings = () => {
+  const spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => spy.mockRestore());
+  return spy.mock.calls;
+};

@@ -1,0 +1,10 @@
+import { expect, it, vi } from 'vitest';
+import { ResumingSource } from '../../../src/nats/durable/resuming-source.js';
+
+it('stays spent, although an iterator says so only once', () => {
+  const inner = { request: vi.fn(), close: vi.fn(), dropped: 0, isSpent: vi.fn().mockReturnValueOnce(true) };
+  const sink = { next: vi.fn(), end: vi.fn(), fail: vi.fn() };
+  const source = new ResumingSource({ open: () => inner, sink, patience: undefined, canSeek: false, isOrdered: false });
+  source.start(undefined);
+  expect([source.isSpent(), source.isSpent()]).toEqual([true, true]);
+});
