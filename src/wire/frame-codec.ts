@@ -24,8 +24,11 @@ type OutcomesRow = [
   rare?: Pick<OutcomesFrame, 'failed' | 'ended' | 'children' | 'times' | 'memory'>,
 ];
 
+/** Stands for the frame `wake`, which must cost less than it saves. */
+const WAKE = 0;
+
 export function packDown(frame: DownFrame): unknown {
-  if (frame.type !== 'tasks') return frame;
+  if (frame.type !== 'tasks') return frame.type === 'wake' ? WAKE : frame;
   const { first, values, ids, credit, batch, attempts, timed, skips, carried, solver } = frame;
   const row: TasksRow = [first, frame.table ?? values, ids, credit, batch];
   if (timed || attempts || skips || carried || solver) row.push({ attempts, timed, skips, carried, solver });
@@ -33,7 +36,7 @@ export function packDown(frame: DownFrame): unknown {
 }
 
 export function unpackDown(message: unknown): DownFrame {
-  if (!Array.isArray(message)) return message as DownFrame;
+  if (!Array.isArray(message)) return message === WAKE ? { type: 'wake' } : (message as DownFrame);
   const [first, values, ids, credit, batch, rare] = message as TasksRow;
   const { attempts, timed = false, skips, carried, solver } = rare ?? {};
   return { type: 'tasks', first, values: asList(values), ids, credit, batch, attempts, timed, skips, carried, solver };

@@ -59,6 +59,8 @@ export type DownFrame =
   | { readonly type: 'stop'; readonly abort: EncodedError | undefined }
   /** Passes a message to the `onBroadcast` hook. */
   | { readonly type: 'broadcast'; readonly message: unknown }
+  /** Does nothing but wake the thread, because a task is about to follow. */
+  | { readonly type: 'wake' }
   /** Ends the worker at once, without `teardown`. A worker that can receive this ends more cleanly than by force. */
   | { readonly type: 'exit' };
 

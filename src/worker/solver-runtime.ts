@@ -93,6 +93,8 @@ export class SolverRuntime {
         this.stopRequested = true;
         if (frame.abort) this.runner.giveUpAll(decodeError(frame.abort), this.held.filter(isTasks));
         return this.stopIfRequested();
+      case 'wake':
+        return;
       case 'exit':
         return this.end(() => this.env.exit());
     }

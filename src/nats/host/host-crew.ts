@@ -1,5 +1,5 @@
 import { type SchedulerLike, Subject } from 'rxjs';
-import { warn } from '#platform';
+import { createSpinWait, warn } from '#platform';
 import { createCrew } from '../../compose/create-pool.js';
 import { clockOf, openLinks } from '../../compose/open-workers.js';
 import type { LogLine } from '../../contract/log-line.js';
@@ -20,6 +20,7 @@ import { elapsedMs, type RunningLease } from '../../wire/shared-lease-state.js';
 import type { UpFrame } from '../../wire/worker-frames.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
 import { newHostWorker } from './host-model.js';
+import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';
 import { TaskRelay } from './task-relay.js';
 
 export interface HostCrewEvents {
@@ -34,6 +35,8 @@ export interface HostCrewEvents {
 export class HostCrew implements CrewEvents {
   readonly crew: Crew;
   readonly relay: TaskRelay;
+  /** Only for threads. The link to a process waits for single tasks by itself. */
+  readonly handoff: LowLatencyHandoff | undefined;
   readonly clock: SchedulerLike;
   readonly membership: PoolMembership = new PoolMembership();
   readonly logs$: Subject<LogLine> = new Subject();
@@ -55,12 +58,15 @@ export class HostCrew implements CrewEvents {
     this.clock = clock;
     this.observers = new ObserverHub(() => clock.now());
     this.crew = createCrew(config, windowLinks(open, hasWindows), clock, this);
+    const spinWait = options.worker.kind !== 'inline' && options.isolation !== 'process' && createSpinWait(SPIN_MS);
+    this.handoff = spinWait ? new LowLatencyHandoff(this.crew, spinWait) : undefined;
     this.relay = new TaskRelay({
       ...options,
       clock,
       crew: this.crew,
       toTable: open.toTable,
       logs: open.logs,
+      handoff: this.handoff,
       hasWindows,
     });
     const next = (line: LogLine, by: PrintedBy): void => {

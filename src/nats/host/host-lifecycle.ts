@@ -144,6 +144,7 @@ export class HostLifecycle implements WorkerHost {
   private received(packet: Packet): void {
     const session = this.sessions.get(packet.session);
     if (!session) return;
+    if (packet.kind === 'messages') this.crew.handoff?.arriving();
     session.silentMs = 0;
     session.channel.receive(packet);
     this.crew.update();
@@ -268,7 +269,7 @@ export class HostLifecycle implements WorkerHost {
   private update(): void {
     const { crew, relay, logs$ } = this.crew;
     for (const session of this.sessions.values()) session.update();
-    this.changed$.next();
+    if (this.changed$.observed) this.changed$.next();
     if (this.stage !== 'leaving' || this.sessions.size > 0) return;
     if (!crew.isStopping) crew.stop();
     if (!crew.isEmpty || this.stage !== 'leaving') return;

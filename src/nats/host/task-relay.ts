@@ -31,6 +31,7 @@ import {
   type Slot,
   timeoutAt,
 } from './host-model.js';
+import type { LowLatencyHandoff } from './low-latency-handoff.js';
 import { SlotScheduler } from './slot-scheduler.js';
 import { timeLimits } from './time-limits.js';
 
@@ -42,6 +43,7 @@ export interface TaskRelayConfig {
   readonly grace: number;
   readonly toTable: ToTable | undefined;
   readonly logs: OpenLink['logs'];
+  readonly handoff: LowLatencyHandoff | undefined;
   hasWindows(): boolean;
 }
 
@@ -142,7 +144,7 @@ export class TaskRelay {
   }
 
   private start(batch: Batch, worker: HostWorker): void {
-    const { crew, clock, toTable, hasWindows } = this.config;
+    const { crew, clock, toTable, handoff, hasWindows } = this.config;
     const { frame, timeouts } = batch.message;
     const size = batch.open;
     const count = hasWindows() ? size : Math.min(size, worker.remainingTasks);
@@ -159,9 +161,11 @@ export class TaskRelay {
       crew.send(worker.id, { type: 'credit', lease: first + at, until: allowed });
     if (timeouts) this.limits.arm(batch.startedAt + timeouts.shortest);
     if (count < size) this.giveBack({ batch, position: count, at: 0, count: size - count });
+    handoff?.started(size === 1 && worker.batches.length === 1 && this.scheduler.active.size === 1, clock.now());
   }
 
   private answered(worker: HostWorker, frame: OutcomesFrame): void {
+    this.config.handoff?.answered(worker.id, worker.lastAnswerAt);
     for (const span of spansOf(worker, frame.leases, frame.values.length, this.config.hasWindows())) {
       this.config.logs?.finishLines(worker.id, span.batch.first + span.position, span.count);
       if (span.batch.slot.state === 'open') sendOutcomes(span, frame);

@@ -256,7 +256,7 @@ export const fileVersion = (_url: URL): number | undefined => undefined;
 export const toTable: ToTable | undefined = undefined;
 
 /** A page never spins. */
-export const createSpinWait = (): undefined => undefined;
+export const createSpinWait = (_ms?: number): undefined => undefined;
 
 /** For the same reason as with `toTable`, no task can be copied faithfully. */
 export const snapshotTask = (_task: object): undefined => undefined;

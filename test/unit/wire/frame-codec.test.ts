@@ -69,6 +69,12 @@ test('a row holds nothing that is rare where nothing of it is', () => {
   expect(packUp(outcome)).toEqual([1, ['A'], 2, true]);
 });
 
+test('a wake travels as a primitive, which is the cheapest to clone', () => {
+  const packed = packDown({ type: 'wake' });
+  expect(packed).toBeTypeOf('number');
+  expect(unpackDown(packed)).toEqual({ type: 'wake' });
+});
+
 test.each<DownFrame>([
   { type: 'abort', leases: [1], reason: [] },
   { type: 'credit', lease: 1, until: 2 },
