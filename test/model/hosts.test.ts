@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MessageCodec } from '../../src/nats/protocol/message-codec.js';
 import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
 import { chores, consume, pass, resultsOf, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
@@ -60,6 +61,76 @@ describe('a host', () => {
       expect(fleet.executions).toHaveLength(4);
       await pass(1_000);
     }));
+
+  it.each([
+    { first: [], second: ['gpu'], on: undefined },
+    { first: ['gpu', 'eu'], second: ['gpu', 'us'], on: 'gpu' },
+  ])('with the labels $second takes a call that would wait on one with $first', ({ first, second, on }) =>
+    withFleet(async (fleet) => {
+      for (const labels of [first, second]) fleet.host({ labels });
+      const [one, other] = [fleet.open(), fleet.open()];
+      await pass(100);
+      void one.run({ name: 'long', ms: 1_000 }, { on });
+      await pass(100);
+      void other.run({ name: 'call' }, { on });
+      await pass(100);
+      expect(fleet.executions.map(({ host }) => host)).toEqual(['h0', 'h1']);
+      // The slots have changed hosts, and their labels with them.
+      const later = second.map((label) => other.run({ name: 'later' }, { on: label }));
+      await settle<unknown>('the calls have ended', [...later, one.idle]);
+      expect(fleet.executionsOf('later').at(-1)?.host).toBe('h1');
+    }),
+  );
+
+  it('without the label does not get a call that waits elsewhere', () =>
+    withFleet(async (fleet) => {
+      for (const labels of [['gpu'], []]) fleet.host({ labels });
+      const pools = [fleet.open(), fleet.open()];
+      await pass(100);
+      const calls = pools.map((pool) => pool.run({ name: 'call', ms: 1_000 }, { on: 'gpu' }));
+      await settle('the calls have ended', calls);
+      expect(fleet.executions.map(({ host }) => host)).toEqual(['h0', 'h0']);
+    }));
+
+  it('cuts a long batch short for the call of another controller', () =>
+    withFleet(async (fleet) => {
+      fleet.host();
+      const [one, other] = [fleet.open({ batch: 50 }), fleet.open()];
+      const tasks = chores(50, { ms: 200 });
+      const stream = consume(() => one.solve(tasks));
+      await pass(500);
+      void other.run({ name: 'call' });
+      await pass(200);
+      expect(fleet.executionsOf('call')).toHaveLength(1);
+      expect((await resultsOf(stream)).sort()).toEqual(tasks.map(({ name }) => name).sort());
+      expect(fleet.executions).toHaveLength(51);
+    }));
+
+  it.each([1, 3])('with %i workers that can never receive a task fails that one alone', (size) =>
+    withFleet(async (fleet) => {
+      const { read } = MessageCodec.prototype;
+      const spy = vi.spyOn(MessageCodec.prototype, 'read').mockImplementation(function (this: MessageCodec, parts) {
+        const message = read.call(this, parts);
+        if (JSON.stringify(message).includes('alien')) throw new Error('unknown format');
+        return message;
+      });
+      onTestFinished(() => spy.mockRestore());
+      fleet.host({ size });
+      const pool = fleet.open();
+      const names = ['before', 'alien', 'after'];
+      const calls = names.map((name) => pool.run({ name, ms: 100 }));
+      expect(await settle('the calls have ended', calls)).toMatchObject([
+        { value: 'before' },
+        {
+          reason: {
+            name: 'WorkerLostError',
+            message: expect.stringContaining('read a message (Error: unknown format)'),
+          },
+        },
+        { value: 'after' },
+      ]);
+    }),
+  );
 
   it('gets no task while it is silent, so hosts that die together cost one attempt', () =>
     withFleet(async (fleet) => {

@@ -9,6 +9,7 @@ import type {
   LogMessage,
   Parting,
   Terms,
+  Unreadable,
   UpMessage,
 } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
@@ -145,17 +146,21 @@ export class HostRegistry {
       if (!this.farewell) this.announce(oneHost(this.config.pool, notice.hostId));
       return;
     }
-    if (notice.type === 'parted') {
-      const host = this.sessions.get(notice.session);
-      if (host) this.end(host, this.farewell ? undefined : 'gave up its tasks');
-      return;
-    }
+    if (notice.type === 'parted') return this.parted(notice.session, notice.unreadable);
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
     if (notice.type === 'failed') return this.config.failed(host, notice);
     const { room, confirmed, storeFault, details } = notice;
     Object.assign(host, { room, confirmed, storeFault, details, mayYield: true });
     this.config.changed(host);
+  }
+
+  private parted(session: string, unreadable: Unreadable | undefined): void {
+    const host = this.sessions.get(session);
+    if (!host) return;
+    host.innocent = unreadable?.innocent ?? [];
+    const reason = unreadable ? `could not read a message (${unreadable.error})` : 'gave up its tasks';
+    this.end(host, this.farewell ? undefined : reason);
   }
 
   private heardFrom(session: string, isStored: boolean): RemoteHost | undefined {

@@ -20,6 +20,8 @@ export class RemoteHost {
   member: MemberHandle | undefined;
   phase: 'serving' | 'leaving' | 'stopping' | 'stopped' | 'lost' = 'serving';
   hasFailed = false;
+  /** See `Unreadable`. */
+  innocent: readonly WorkerId[] = [];
   silentMs = 0;
   /** It has been silent for `hostTimeout`. */
   isOverdue = false;

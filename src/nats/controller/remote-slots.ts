@@ -1,6 +1,7 @@
 import type { FailedAttempt } from '../../contract/outcome.js';
 import type { LeaseId, Task, WorkerId } from '../../contract/task.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import { serves } from '../../dispatch/plan/model/lanes.js';
 import { taskOf } from '../../dispatch/plan/model/leases.js';
 import type { Loss } from '../../link/link.js';
 import type { PoolEngine } from '../../pool/pool-engine.js';
@@ -13,9 +14,15 @@ import type { RemoteHost } from './remote-host.js';
 import { SlotPlacement } from './slot-placement.js';
 import { TransitMeter } from './transit-meter.js';
 
+/** So many hosts may be lost before a task that is next on them has begun. Then it is to blame: they cannot receive it. */
+const MAX_FAILED_DELIVERIES = 3;
+
 /** Shows each slot of a host to the dispatcher as a worker that runs one task at a time. */
 export class RemoteSlots {
-  readonly placement: SlotPlacement = new SlotPlacement();
+  readonly placement: SlotPlacement = new SlotPlacement({
+    fits: (slot, host) => this.fits(slot, host),
+    relabel: (slot, host) => this.relabel(slot, host),
+  });
   private readonly transit = new TransitMeter();
   private readonly engine: PoolEngine;
   private readonly dispatcher: Dispatcher;
@@ -25,6 +32,7 @@ export class RemoteSlots {
   private readonly inHand = new Map<WorkerId, number>();
   /** Slots whose task is to have the host for itself, and has not begun. */
   private readonly awaitingHost = new Set<WorkerId>();
+  private readonly failedDeliveries = new WeakMap<Task, number>();
   /** The host whose message is being handled. */
   private speaker: string | undefined;
 
@@ -132,7 +140,22 @@ export class RemoteSlots {
       atStart: false,
       forced: false,
     };
-    this.remove(host, host.slots, reason === undefined ? undefined : loss, (slot) => this.blame(slot));
+    if (reason !== undefined) this.countFailedDelivery(host);
+    this.remove(host, host.slots, reason === undefined ? undefined : loss, (slot) =>
+      host.innocent.includes(slot) ? [] : this.blame(slot),
+    );
+  }
+
+  /** A host that had begun nothing may have died of the first task that was sent to it, for example for lack of memory. */
+  private countFailedDelivery(host: RemoteHost): void {
+    const suspects = [...host.busy].filter((slot) => !host.innocent.includes(slot));
+    const [slot] = suspects;
+    if (slot === undefined || !suspects.every((each) => this.awaitingHost.has(each))) return;
+    for (const [, task] of this.held(slot)) {
+      const count = (this.failedDeliveries.get(task) ?? 0) + 1;
+      this.failedDeliveries.set(task, count);
+      if (count >= MAX_FAILED_DELIVERIES) this.awaitingHost.delete(slot);
+    }
   }
 
   /**
@@ -203,6 +226,17 @@ export class RemoteSlots {
     if (!task || heldMs === undefined) return;
     const ms = this.transit.measured(host, this.now() - task.leasedAt - heldMs);
     if (ms !== undefined) this.dispatcher.apply({ type: 'transit-measured', ms });
+  }
+
+  private fits(slot: WorkerId, { details }: RemoteHost): boolean {
+    const { feeds } = this.dispatcher.state;
+    return this.held(slot).every(([, { feed }]) => serves(details, feeds.get(feed)?.lane));
+  }
+
+  private relabel(slot: WorkerId, { details: { labels } }: RemoteHost): void {
+    Object.assign(this.dispatcher.state.workers.get(slot) ?? {}, { labels });
+    // Has the plan look again: a task may wait for one of these labels.
+    this.resize(0);
   }
 
   private count(slot: WorkerId, change: number): void {

@@ -2,6 +2,16 @@ import { SmallSet } from '../../collections/small-set.js';
 import type { WorkerId } from '../../contract/task.js';
 import type { RemoteHost } from './remote-host.js';
 
+/** What the plan knows of the labels of slots. */
+export interface SlotLabels {
+  /** Whether a host has the labels that the tasks of a slot ask for. */
+  fits(slot: WorkerId, host: RemoteHost): boolean;
+  /** The slot has moved to a host with other labels. */
+  relabel(slot: WorkerId, host: RemoteHost): void;
+}
+
+const areAlike = (a: RemoteHost, b: RemoteHost): boolean => a.details.labels.join() === b.details.labels.join();
+
 /**
  * Knows on which host each slot is. The plan takes all idle slots for equal, but other controllers may keep a host busy.
  * So an idle slot changes places with one on a host that has room.
@@ -11,7 +21,12 @@ export class SlotPlacement {
   private readonly withRoom = new SmallSet<RemoteHost>();
   /** Hosts on which tasks of this controller may wait. */
   private readonly crowded = new SmallSet<RemoteHost>();
+  private readonly labels: SlotLabels;
   private nextSlot = 1;
+
+  constructor(labels: SlotLabels) {
+    this.labels = labels;
+  }
 
   hostOf(slot: WorkerId): RemoteHost | undefined {
     return this.hostOfSlot.get(slot);
@@ -34,11 +49,15 @@ export class SlotPlacement {
   /** Returns the host that is to get the next tasks of a slot. */
   choose(slot: WorkerId): RemoteHost | undefined {
     const host = this.hostOfSlot.get(slot);
-    const better = host?.idle.has(slot) && !host.hasRoom && host.phase === 'serving' && this.alternativeTo(host);
-    if (!host || !better) return host;
+    if (!host?.idle.has(slot) || host.hasRoom || host.phase !== 'serving') return host;
+    const better = this.alternativeTo(host, [slot]);
+    if (!better) return host;
     const other = better.idle.first as WorkerId;
     this.put(slot, better);
     this.put(other, host);
+    if (areAlike(host, better)) return better;
+    this.labels.relabel(slot, better);
+    this.labels.relabel(other, host);
     return better;
   }
 
@@ -61,7 +80,7 @@ export class SlotPlacement {
   rebalance(): void {
     if (this.crowded.size === 0 || this.withRoom.size === 0) return;
     for (const host of this.crowded) {
-      const better = this.alternativeTo(host);
+      const better = this.alternativeTo(host, host.busy);
       if (!better) continue;
       host.channel.send({ type: 'yield', count: Math.min(better.idle.size, better.room - better.busy.size) });
       host.mayYield = false;
@@ -76,9 +95,14 @@ export class SlotPlacement {
     this.changed(host);
   }
 
-  private alternativeTo({ details }: RemoteHost): RemoteHost | undefined {
-    const labels = details.labels.join();
-    for (const host of this.withRoom) if (host.details.labels.join() === labels) return host;
+  /** Finds a host with room for the tasks of these slots. Its first idle slot may have tasks on their way, which go to `from` instead. */
+  private alternativeTo(from: RemoteHost, slots: Iterable<WorkerId>): RemoteHost | undefined {
+    const { labels } = this;
+    for (const host of this.withRoom) {
+      if (areAlike(host, from)) return host;
+      if (labels.fits(host.idle.first as WorkerId, from) && [...slots].every((slot) => labels.fits(slot, host)))
+        return host;
+    }
     return undefined;
   }
 }

@@ -83,6 +83,7 @@ export class HostCrew implements CrewEvents {
   update(): void {
     const { scheduler } = this.relay;
     scheduler.assign();
+    this.relay.preempt();
     // One worker must start in any case: it says which solvers the host has.
     this.crew.setWantedWorkers(this.isReady ? Math.ceil(scheduler.active.size / this.options.concurrency) : 1);
     this.events.changed();

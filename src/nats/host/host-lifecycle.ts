@@ -20,7 +20,7 @@ import { versionWarning } from '../protocol/version-warning.js';
 import { BroadcastHistory } from './broadcast-history.js';
 import { DeletedRunDetector } from './deleted-run-detector.js';
 import { HostCrew } from './host-crew.js';
-import { batchesOf, batchOfLease } from './host-model.js';
+import { batchesOf, batchOfLease, openIn } from './host-model.js';
 import { HostSession } from './host-session.js';
 import type { HostPhase, HostStatus, WorkerHost } from './host-types.js';
 
@@ -111,7 +111,7 @@ export class HostLifecycle implements WorkerHost {
     const { relay, membership, clock } = this.crew;
     const { labels, slots } = this.options;
     const batches = [...relay.scheduler.active].flatMap(batchesOf);
-    const held = batches.reduce((sum, { open }) => sum + open, 0);
+    const held = openIn(batches);
     const oldestMs = batches.reduce((most, { arrivedAt }) => Math.max(most, clock.now() - arrivedAt), 0);
     return { labels, slots, held, oldestMs, workers: membership.workerStatus() };
   }

@@ -42,6 +42,8 @@ export interface Batch {
   mayStart: boolean;
   /** See `Tenant.giveNotice`. */
   notice?: 'sent' | 'confirmed';
+  /** Its tasks were asked back for another controller. */
+  isPreempted?: true;
   /** The lease of its first task in its worker. The lease of the controller is in the message. */
   first: LeaseId;
   startedAt: number;
@@ -111,6 +113,8 @@ export const newBatch = (slot: Slot, message: BatchMessage, arrivedAt: number): 
 });
 
 export const batchesOf = ({ started, queued }: Slot): Batch[] => [...started, ...queued];
+
+export const openIn = (batches: readonly Batch[]): number => batches.reduce((sum, { open }) => sum + open, 0);
 
 export const openPositions = ({ settled }: Batch): number[] => [...settled.keys()].filter((at) => settled[at] === 0);
 

@@ -3,6 +3,7 @@ import { SmallSet } from '../../collections/small-set.js';
 import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js';
 import type { HostDetails } from '../../contract/pool-status.js';
 import type { WorkerId } from '../../contract/task.js';
+import { describeThrown } from '../../errors/describe-thrown.js';
 import { ConnectionError } from '../nats-errors.js';
 import { Channel } from '../protocol/channel.js';
 import {
@@ -13,6 +14,7 @@ import {
   itemAt,
   type TaskName,
   type Terms,
+  type Unreadable,
   type UpMessage,
 } from '../protocol/messages.js';
 import { writeNotice } from '../protocol/packet.js';
@@ -36,6 +38,7 @@ import { LogForwarder } from './log-forwarder.js';
 
 /** Controllers that share a host learn of each other's load after this time. */
 const NEWS_MS = 10;
+const MAX_CAUSE_LENGTH = 200;
 
 /** The host, as its sessions see it. */
 export interface SessionHost {
@@ -73,6 +76,7 @@ export class HostSession implements Tenant {
   /** The session of the controller before, until all its answers are stored. */
   private predecessor: HostSession | undefined;
   private lastFault: StreamFault['kind'] | undefined;
+  private unreadable: Unreadable | undefined;
   private toldRoom: number;
   private families = 0;
   private readonly beatSoon: () => void;
@@ -95,7 +99,7 @@ export class HostSession implements Tenant {
       subject: oneController(pool, terms.controller),
       maxPacketBytes: terms.run?.maxPacketBytes,
       receive: (message) => this.receive(message),
-      unreadable: () => this.drop('a message of the controller could not be read'),
+      unreadable: (error) => this.cannotRead(error),
     });
     if (terms.wantsLogs)
       this.logs = new LogForwarder(host.name, (line) => (terms.run ? this.notify(line) : this.channel.send(line)));
@@ -182,7 +186,7 @@ export class HostSession implements Tenant {
   }
 
   close(): void {
-    if (this.state === 'dropped') this.notify({ type: 'parted', session: this.id });
+    if (this.state === 'dropped') this.notify({ type: 'parted', session: this.id, unreadable: this.unreadable });
     this.timers.stop();
     this.closeChannels();
     this.host.closed(this);
@@ -232,6 +236,15 @@ export class HostSession implements Tenant {
     else if (message.type === 'credit') relay.credit(slot, message.lease, message.until);
     else if (!relay.revoke(slot, message.count))
       this.send({ type: 'frame', slot: slot.id, frame: { type: 'returned', leases: [] }, about: undefined });
+  }
+
+  private cannotRead(error: unknown): void {
+    const innocent = [...this.active].filter((slot) => batchesOf(slot)[0]?.message.alone === 'host');
+    this.unreadable = {
+      error: describeThrown(error).slice(0, MAX_CAUSE_LENGTH),
+      innocent: innocent.map(({ id }) => id),
+    };
+    this.drop('a message of the controller could not be read');
   }
 
   private accept(slot: Slot, message: BatchMessage): void {

@@ -5,6 +5,8 @@ import type { Batch, HostWorker, Slot, Tenant } from './host-model.js';
 /** A free worker is kept for a controller for at most this time, and this share of the turn that would begin instead. */
 const ANTICIPATION_MS = 20;
 const ANTICIPATION_SHARE = 0.2;
+/** A batch is meant to take a few milliseconds. After this time it must make way for a controller that waits. */
+const TIME_SLICE_MS = 50;
 
 export interface SlotSchedulerConfig {
   /** Number of slots that one worker serves at a time, and all of them together. */
@@ -36,6 +38,7 @@ export class SlotScheduler {
   private exclusive: Slot | undefined;
   /** Charge of the tenant that was served last. An idle tenant saves up nothing below it. */
   private levelMs = 0;
+  private nextReviewAt = 0;
 
   constructor(config: SlotSchedulerConfig) {
     this.config = config;
@@ -89,6 +92,19 @@ export class SlotScheduler {
       this.start(slot, worker);
     }
     if (!this.isContended && this.expected.size > 0) this.expected.clear();
+  }
+
+  /** Returns the slots that have had their worker for too long, while another controller waits whose turn it is. */
+  overdue(): Slot[] {
+    const now = this.config.now();
+    if (now < this.nextReviewAt) return [];
+    // This looks at all slots.
+    this.nextReviewAt = now + TIME_SLICE_MS / 5;
+    const next = this.nextTenant();
+    return [...this.active].filter(
+      ({ worker, tenant, boundAt }) =>
+        worker && tenant !== next && now - boundAt > TIME_SLICE_MS && running(next) < running(tenant),
+    );
   }
 
   /**

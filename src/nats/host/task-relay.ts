@@ -27,6 +27,7 @@ import {
   batchOfLease,
   emitterAt,
   type HostWorker,
+  openIn,
   openPositions,
   type Slot,
   timeoutAt,
@@ -120,6 +121,18 @@ export class TaskRelay {
     if (left <= 0 || worker?.batches.at(-1)?.slot !== slot) return left < count;
     const leases = this.config.crew.revokeUnstarted(worker.id, left) ?? [];
     return this.returned(worker, leases).some(({ batch }) => batch.slot === slot) || left < count;
+  }
+
+  /** Ends the turns that are too long: all tasks but the one that runs go back. A window is one task to its worker. */
+  preempt(): void {
+    if (!this.scheduler.isContended || this.config.hasWindows()) return;
+    for (const slot of this.scheduler.overdue()) {
+      const started = [...slot.started];
+      const last = started.at(-1) as Batch;
+      if (last.isPreempted || openIn(started) === 1) continue;
+      last.isPreempted = true;
+      this.revoke(slot, openIn(batchesOf(slot)) - 1);
+    }
   }
 
   /** Aborts all tasks of a slot. Once they have ended, the controller learns that none of them is to blame. */

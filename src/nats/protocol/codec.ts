@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { Deserializer, Serializer } from 'node:v8';
 import { cannotClone, describeClass } from '../../wire/clone-fault.js';
 import { copyOf, joined, type Parts, PartsCursor } from './byte-parts.js';
+import { refuseUnreadable } from './refuse-unreadable.js';
 
 /** The position in this list stands for the class in a message. */
 const VIEWS = [
@@ -62,16 +63,6 @@ class Reader extends Deserializer {
   }
 }
 
-/** V8 leaves compiled code out without an error, and cannot read the message then. */
-function refuseCompiledCode(value: unknown, seen: Set<object>): void {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || seen.has(value)) return;
-  if ((value as Record<symbol, unknown>)[Symbol.toStringTag] === 'WebAssembly.Module')
-    throw cannotClone('a WebAssembly.Module cannot be sent to another machine: compile it there');
-  seen.add(value);
-  const isCollection = Array.isArray(value) || value instanceof Map || value instanceof Set;
-  for (const member of isCollection ? value : Object.values(value)) refuseCompiledCode(member, seen);
-}
-
 /**
  * Writes a value as bytes, by the structured clone algorithm. All parts but the first are the memory of the value
  * itself, so they must be copied before it can change.
@@ -84,8 +75,8 @@ export function encodeParts(value: unknown): Parts {
   writer.writeRawBytes(PREFIX);
   writer.writeHeader();
   writer.writeValue(value);
-  refuseCompiledCode(value, new Set());
   const clone = writer.releaseBuffer();
+  refuseUnreadable(value, clone.length);
   clone.writeUInt32BE(clone.length - PREFIX.length);
   // V8 refuses a format newer than its own. 16 differs from 15 only for buffers above 4 GiB.
   if (clone[PREFIX.length + 1] === 16) clone[PREFIX.length + 1] = 15;

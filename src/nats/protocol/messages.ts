@@ -53,10 +53,17 @@ export type ControllerNotice =
 export type HostNotice =
   /** Asks for an invitation. */
   | { readonly type: 'available'; readonly hostId: string }
-  | { readonly type: 'parted'; readonly session: string }
+  | { readonly type: 'parted'; readonly session: string; readonly unreadable?: Unreadable | undefined }
   | HostFailure
   | LogMessage
   | Heartbeat;
+
+/** The host has given up a session, because it could not read a message. */
+export interface Unreadable {
+  readonly error: string;
+  /** Slots whose last attempt it had read before, so that they are not to blame. */
+  readonly innocent: readonly WorkerId[];
+}
 
 /** The host is about to leave because of an error. */
 export interface HostFailure {

@@ -57,6 +57,32 @@ describe('a value that travels to another machine', () => {
   });
 });
 
+describe.each<[string, (inner: unknown) => unknown]>([
+  ['objects', (inner) => ({ inner })],
+  ['arrays', (inner) => [inner]],
+  ['sparse arrays', (inner) => Object.assign([], { 9: inner })],
+  ['maps', (inner) => new Map([[1, inner]])],
+  ['sets', (inner) => new Set([inner])],
+  ['causes', (cause) => new Error('outer', { cause })],
+])('nested %s', (_what, wrap) => {
+  const nested = (depth: number): unknown => Array.from({ length: depth }).reduce(wrap, null);
+
+  it('arrive up to a depth of 1,500', () => {
+    expect(copy(nested(1_500))).toBeInstanceOf(Object);
+  });
+
+  it('are refused by their sender before the receiver could fail to read them', () => {
+    expect(() => encode(nested(1_600))).toThrow('more than 1500 levels of nesting');
+  });
+});
+
+it('looks at what an array has, not at its gaps, and at shared objects only once', () => {
+  const sparse = Object.assign([], { [2 ** 32 - 2]: 'last' });
+  const shared = Array.from({ length: 100 }).reduce((inner) => [inner, inner], null);
+  const arrived = copy({ sparse, shared });
+  expect(Object.values(arrived.sparse)).toEqual(['last']);
+});
+
 it('reads what a newer V8 has written', ({ onTestFinished }) => {
   const header = vi.spyOn(Serializer.prototype, 'writeHeader').mockImplementation(function (this: Serializer) {
     this.writeRawBytes(Uint8Array.of(255, 16));

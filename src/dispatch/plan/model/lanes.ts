@@ -41,7 +41,7 @@ export const usesLabels = ({ lanes }: WithLanes): boolean => lanes !== undefined
 
 export const allLanes = (state: WithLanes): Lane[] => [...(state.lanes?.values() ?? [state])];
 
-export const serves = ({ labels }: WorkerLedger, lane: Lane | undefined): boolean =>
+export const serves = ({ labels }: Pick<WorkerLedger, 'labels'>, lane: Lane | undefined): boolean =>
   lane?.label === undefined || labels?.includes(lane.label) === true;
 
 /** Returns the lane whose turn it is at a worker. The rankings must be up to date. */
