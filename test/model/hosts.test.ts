@@ -92,6 +92,20 @@ describe('a host', () => {
       expect(fleet.executions.map(({ host }) => host)).toEqual(['h0', 'h0']);
     }));
 
+  it('keeps the tasks with its label that are handed out together with one that could move to it', () =>
+    withFleet(async (fleet) => {
+      for (const labels of [[], ['gpu']]) fleet.host({ labels });
+      const [one, other] = [fleet.open(), fleet.open()];
+      await pass(100);
+      const long = one.run({ name: 'long', ms: 1_000 });
+      await pass(100);
+      other.pause();
+      const calls = [other.run({ name: 'plain' }), other.run({ name: 'labelled' }, { on: 'gpu' })];
+      other.resume();
+      await settle('the calls have ended', [long, ...calls]);
+      expect(fleet.executionsOf('labelled')).toMatchObject([{ host: 'h1' }]);
+    }));
+
   it('cuts a long batch short for the call of another controller', () =>
     withFleet(async (fleet) => {
       fleet.host();

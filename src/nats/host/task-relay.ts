@@ -128,10 +128,12 @@ export class TaskRelay {
     if (!this.scheduler.isContended || this.config.hasWindows()) return;
     for (const slot of this.scheduler.overdue()) {
       const started = [...slot.started];
-      const last = started.at(-1) as Batch;
-      if (last.isPreempted || openIn(started) === 1) continue;
+      const last = started.at(-1);
+      // Its tasks may have gone back with those of another slot of its worker.
+      if (!last || last.isPreempted || openIn(started) === 1) continue;
       last.isPreempted = true;
       this.revoke(slot, openIn(batchesOf(slot)) - 1);
+      this.scheduler.assign();
     }
   }
 
