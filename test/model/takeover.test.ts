@@ -1,7 +1,9 @@
+import type { PoolStatus } from 'rearguard';
 import { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
+import { lagOf } from '../../src/board/status-figures.js';
 import { fault, StreamStore } from '../../src/testing/nats/stream-store.js';
-import { blackout, type Chore, chores, pass, passUntil, resultsOf, withFleet } from '../support/fleet/fleet.js';
+import { blackout, type Chore, chores, pass, passUntil, resultsOf, settle, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 
 describe('the next controller of a run', () => {
@@ -140,3 +142,56 @@ it.each([
       expect(fleet.nats.storedBytes).toBe(0);
     }),
 );
+
+describe('the status after a takeover', () => {
+  const key = ({ name }: Chore) => name;
+  const family = [{ name: 'parent', children: chores(3, { ms: 60_000 }) }];
+
+  it.each([
+    ['tasks that hosts still run', chores(2, { ms: 60_000 }), {}, 2],
+    ['tasks that wait for these', chores(5, { ms: 60_000 }), { key }, 5],
+    [
+      'the option total',
+      [...chores(2, { ms: 60_000 }), ...chores(48, { name: 'quick' })],
+      { key, total: 50, queueCapacity: 4 },
+      50,
+    ],
+    ['child tasks', family, { key }, 3],
+  ])('counts %s, but only in the controller that leads', (_, tasks, options, lag) =>
+    withFleet(async (fleet) => {
+      fleet.host({ size: 2 });
+      const first = fleet.run(tasks, options);
+      await pass(1_000);
+      const next = fleet.run(tasks, options);
+      const seen: PoolStatus[] = [];
+      next.pool$.status$.subscribe((status) => seen.push(status));
+      await pass(1_000);
+      expect(lagOf(latest(next.pool$.status$))).toBe(0);
+      first.kill();
+      await pass(30_000);
+      expect(lagOf(latest(next.pool$.status$))).toBe(lag);
+      expect(latest(next.pool$.status$).inFlight).toBeGreaterThanOrEqual(2);
+      await resultsOf(next);
+      for (const { pulled, enqueued, queued, inFlight, waitingRetry, done, failed, cancelled } of seen)
+        expect(queued + inFlight + waitingRetry + done + failed + cancelled).toBe(pulled + enqueued);
+      expect(seen.at(-1)).toMatchObject({ pulled: tasks.length, queued: 0, inFlight: 0, cancelled: 0 });
+    }),
+  );
+
+  it('counts the open tasks while a dead host is waited for, so that another one is started', () =>
+    withFleet(async (fleet) => {
+      const tasks = chores(5, { ms: 60_000 });
+      fleet.host();
+      const first = fleet.run(tasks, { key, whenLeft: 'keep' });
+      await pass(2_000);
+      fleet.killHost('h0');
+      await settle('it has left', [first.pool$.terminate()]);
+      const { pool$ } = fleet.run(tasks, { key });
+      let lag = 0;
+      pool$.status$.subscribe((status) => {
+        lag = lagOf(status);
+      });
+      await pass(500);
+      expect(lag).toBe(5);
+    }));
+});

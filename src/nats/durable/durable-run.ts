@@ -151,7 +151,10 @@ export class DurableRun {
         this.leading?.leader.takeover?.answered(answer);
         return answer;
       },
-      describe: (status) => ({ ...journal.describe(status), storageFull: this.leading?.leader.isStorageFull ?? false }),
+      describe: (status) => ({
+        ...journal.describe(status, this.leading?.leader.takeover),
+        storageFull: this.leading?.leader.isStorageFull ?? false,
+      }),
     };
   }
 
@@ -182,6 +185,7 @@ export class DurableRun {
         this.leading = { lead, leader: new RunLeader({ store, lead, crew, journal, source, budget }) };
         if (this.endWhenWon) this.endWhenWon();
         else if (lead.record.epoch > 1 && !isRepeatable(this.options)) this.fail(cannotResume(this.options));
+        else if (lead.previous) crew.engine.changed();
       },
     });
   }

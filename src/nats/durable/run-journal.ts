@@ -23,6 +23,18 @@ export interface RunJournalConfig {
   changed(): void;
 }
 
+/** The tasks that earlier controllers have left. */
+export interface Bequest {
+  /** Number of tasks that they are known to have taken from the scheduler. */
+  readonly pulled: number;
+  /** Number of child tasks that they have left open. */
+  readonly enqueued: number;
+  /** Tasks that hosts still run for them. */
+  readonly running: { readonly size: number };
+}
+
+const NOTHING: Bequest = { pulled: 0, enqueued: 0, running: { size: 0 } };
+
 /** What sets a task apart from one that this controller has pulled itself. */
 interface Origin {
   readonly name: TaskName;
@@ -159,16 +171,22 @@ export class RunJournal implements ReceiptEvents {
     this.isHalted = true;
   }
 
-  /** Adds the tasks of earlier controllers to the counts of this one. */
-  describe(status: PoolStatus): Partial<PoolStatus> {
+  /** Adds the tasks of earlier controllers to the counts of this one, also those that its pool does not have yet. */
+  describe(status: PoolStatus, bequest: Bequest = NOTHING): Partial<PoolStatus> {
     const { before } = this;
     const children = before.children + this.inheritedChildren;
-    const pulled = status.pulled + before.done + before.failed - children;
-    const enqueued = status.enqueued + children;
+    const entered = status.pulled + before.done + before.failed - children;
+    const pulled = Math.max(entered, bequest.pulled);
+    const enqueued = status.enqueued + before.children + bequest.enqueued;
+    const outside = pulled - entered + bequest.enqueued - this.inheritedChildren;
+    const open = status.phase === 'stopped' || status.phase === 'failed' ? 0 : outside;
+    const running = Math.min(open, bequest.running.size);
+    const [queued, inFlight] = [status.queued + open - running, status.inFlight + running];
     const [done, failed] = [status.done + before.done, status.failed + before.failed];
+    const [cancelled, retried] = [status.cancelled + outside - open, status.retried + before.retried];
     const total = status.total === undefined ? undefined : Math.max(status.total, pulled + enqueued);
-    const etaMs = eta(total, done + failed + status.cancelled, status.rate);
-    return { pulled, enqueued, done, failed, retried: status.retried + before.retried, total, etaMs };
+    const etaMs = eta(total, done + failed + cancelled, status.rate);
+    return { pulled, enqueued, queued, inFlight, done, failed, cancelled, retried, total, etaMs };
   }
 
   private originOf(task: Task): Origin | undefined {

@@ -7,18 +7,20 @@ import { type Packet, Reassembler } from '../protocol/packet.js';
 import { parseSessionId } from '../protocol/subjects.js';
 import { InheritedAnswers } from './inherited-answers.js';
 import type { ResumingSource, Resumption } from './resuming-source.js';
-import type { RunJournal } from './run-journal.js';
+import type { Bequest, RunJournal } from './run-journal.js';
 import type { RunLedger } from './run-ledger.js';
 
 /**
  * Finds out what became of the tasks of earlier controllers, before this one hands out any: it reads what is stored,
  * and waits until each of their hosts has said what it still runs, or is taken for dead.
  */
-export class Takeover implements Resumption {
+export class Takeover implements Resumption, Bequest {
   readonly ledger: RunLedger;
   readonly children: ArrayQueue<string> = new ArrayQueue();
   /** With the id of the host that runs each. */
   readonly running: Map<TaskName, string> = new Map();
+  pulled: number;
+  enqueued = 0;
   private readonly options: CheckedRun;
   private readonly journal: RunJournal;
   private readonly source: ResumingSource;
@@ -38,9 +40,14 @@ export class Takeover implements Resumption {
     this.source = source;
     this.timeOfDay = timeOfDay;
     this.ledger = ledger;
+    this.pulled = ledger.pulled;
     this.awaited = new Set(ledger.hosts);
     const born = (names: Iterable<TaskName>): void => {
-      for (const name of names) if (typeof name === 'string') this.children.push(name);
+      for (const name of names) {
+        if (typeof name !== 'string') continue;
+        this.children.push(name);
+        this.enqueued++;
+      }
     };
     born(ledger.notes.keys());
     this.answers = new InheritedAnswers(ledger, pins, born);
@@ -83,7 +90,11 @@ export class Takeover implements Resumption {
 
   joined(hostId: string, inherited: readonly TaskName[]): void {
     this.awaited.delete(hostId);
-    if (!this.isDone) for (const name of inherited) this.running.set(name, hostId);
+    for (const name of this.isDone ? [] : inherited) {
+      this.running.set(name, hostId);
+      // It may have been handed out after the last checkpoint.
+      if (typeof name === 'number') this.pulled = Math.max(this.pulled, name + 1);
+    }
     this.advance();
   }
 
