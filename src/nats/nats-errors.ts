@@ -31,7 +31,7 @@ export class RunDeletedError extends RearguardError {
   override readonly name = 'RunDeletedError';
 }
 
-/** The server has no room for the streams of a run, or could store nothing for `storageTimeout`. */
+/** For `storageTimeout`, the server had no room for the streams of a run, or could store nothing. */
 export class StorageFullError extends RearguardError {
   override readonly name = 'StorageFullError';
 }

@@ -153,7 +153,7 @@ export class DurableRun {
       },
       describe: (status) => ({
         ...journal.describe(status, this.leading?.leader.takeover),
-        storageFull: this.leading?.leader.isStorageFull ?? false,
+        storageFull: Boolean(this.store?.isWaitingForRoom || this.leading?.leader.isStorageFull),
       }),
     };
   }
@@ -169,7 +169,8 @@ export class DurableRun {
   }
 
   private connected(broker: Broker): void {
-    this.store = new RunStore(broker, this.connector, this.options, (error) => this.fail(error));
+    const changed = (): void => this.crew.engine.changed();
+    this.store = new RunStore(broker, this.connector, this.options, (error) => this.fail(error), changed);
     this.elect(this.store);
   }
 

@@ -1,4 +1,4 @@
-import type { StreamInfo } from '../../contract/broker.js';
+import type { BrokerStream, StreamFault, StreamInfo } from '../../contract/broker.js';
 import { describeThrown } from '../../errors/describe-thrown.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
 import { RunEndedError } from '../nats-errors.js';
@@ -26,7 +26,7 @@ export interface ElectionEvents {
   won(lead: Lead): void;
   /** Another controller has delivered all results. */
   completed(): void;
-  /** The run was over, or ending, before this controller came. Its streams are gone, so a new one can begin. */
+  /** The run was over, or ending, before this controller came, or it had no room. Its streams are gone, so a new one can begin. */
   cleared(): void;
 }
 
@@ -43,6 +43,9 @@ export class LeaderElection {
   private read = 0;
   private silentMs = 0;
   private claimedAt: number | undefined;
+  /** Set if a new run has found no room for its results. */
+  private noRoom: StreamFault | undefined;
+  private isReleasing = false;
   private isOver = false;
   private withdrawn: (() => void) | undefined;
   private unfollow: (() => void) | undefined;
@@ -51,16 +54,45 @@ export class LeaderElection {
     this.store = store;
     this.id = id;
     this.events = events;
-    store.create(store.state, (info) => {
-      this.found = info;
-      this.decide(info);
-    });
+    store.create(
+      store.state,
+      (info) => this.reserve(info),
+      (fault) => this.startOver(store.state, fault),
+    );
   }
 
   /** Gives up. A stream that was just created for a new run must not stay behind, so that claim goes on, and `won` may follow. */
   withdraw(done: () => void): void {
     this.withdrawn = done;
-    if (this.isOver || this.unfollow) this.leave();
+    if (!this.isReleasing && (this.isOver || this.unfollow)) this.leave();
+  }
+
+  /** A new run needs both streams before it begins. */
+  private reserve(found: StreamInfo): void {
+    const { store } = this;
+    this.found = found;
+    if (found.last > 0) return this.decide(found);
+    const goOn = (fault?: StreamFault): void => {
+      // The claim is made even without room: only its winner may delete the state.
+      this.noRoom = fault;
+      store.info(store.state, (info) => this.decide(info));
+    };
+    store.create(store.results, () => goOn(), goOn);
+  }
+
+  /** Gives back the room of a run that cannot begin. Runs that each kept one stream would wait for each other. */
+  private release(stream: BrokerStream, fault: StreamFault): void {
+    this.isReleasing = true;
+    this.clear(this.found as StreamInfo, () => this.startOver(stream, fault));
+  }
+
+  private startOver(stream: BrokerStream, fault: StreamFault): void {
+    this.isReleasing = false;
+    if (this.withdrawn) return this.leave();
+    this.stop();
+    const { store, found, events } = this;
+    if (stream === store.results && store.shrinkState(found as StreamInfo)) events.cleared();
+    else store.awaitRoom(stream, fault, events.cleared);
   }
 
   private leave(): void {
@@ -75,6 +107,7 @@ export class LeaderElection {
 
   private poll(ms: number): void {
     const { store } = this;
+    if (this.isOver) return;
     if (this.withdrawn) return this.leave();
     this.unfollow ??= store.state.follow(1, (sequence, bytes) => this.receive(sequence, bytes));
     store.timers.after(ms, () => {
@@ -124,8 +157,9 @@ export class LeaderElection {
     store.appendState(packet as Uint8Array, info.last, (...[fault, sequence]) => {
       if (this.isOver) return;
       if (!fault) this.win(record, sequence);
-      else if (fault.kind === 'full' && info.last === 0) store.state.delete(() => store.fail(store.state, fault));
-      else if (fault.kind === 'full' || fault.kind === 'refused') store.fail(store.state, fault);
+      else if (fault.kind === 'full' && info.last === 0) this.release(store.state, fault);
+      else if (fault.kind === 'full') store.awaitRoom(store.state, fault, () => this.poll(0));
+      else if (fault.kind === 'refused') store.fail(store.state, fault);
       else if (fault.kind === 'damaged') this.clear(info, this.events.cleared);
       // If only the reply was lost, the claim is read back.
       else this.poll(RETRY_MS / 5);
@@ -133,7 +167,8 @@ export class LeaderElection {
   }
 
   private win(record: StateRecord, last: number): void {
-    const { ledger, claimedAt = 0 } = this;
+    const { ledger, noRoom, claimedAt = 0 } = this;
+    if (noRoom && record.epoch === 1) return this.release(this.store.results, noRoom);
     this.stop();
     this.events.won({
       record,
@@ -153,7 +188,10 @@ export class LeaderElection {
       const record = decode(whole) as StateRecord;
       if (packet.session === this.id) return this.win(record, sequence);
       this.record = record;
-      if (record.checkpoint) this.ledger.apply(record.checkpoint);
+      if (record.checkpoint) {
+        this.ledger.apply(record.checkpoint);
+        this.store.foundRoom();
+      }
       if (record.ending) this.ended(record, sequence);
     });
   }

@@ -75,7 +75,7 @@ export class RunLeader {
     store.broker.subscribe(standbys(options.name, options.run), packetListener(standby));
     const tickMs = Math.min(options.leaseTimeout / RENEWALS_PER_LEASE, 1_000);
     timers.every(tickMs, () => this.tick(tickMs));
-    store.create(store.results, (info) => this.begin(info));
+    this.openResults();
   }
 
   get isStorageFull(): boolean {
@@ -102,10 +102,22 @@ export class RunLeader {
     return [...(this.registry?.hosts.values() ?? [])];
   }
 
+  /** The stream exists, unless the controller before has died without it. */
+  private openResults(): void {
+    const { store } = this.config;
+    if (this.lastNews) return;
+    store.create(
+      store.results,
+      (info) => this.begin(info),
+      (fault) => store.awaitRoom(store.results, fault, () => this.openResults()),
+    );
+  }
+
   private begin(info: StreamInfo): void {
     const { store, lead, crew, budget, source } = this.config;
     if (this.lastNews) return;
     const { runId, epoch } = lead.record;
+    store.foundRoom();
     this.found = info;
     this.read = this.takeover && info.first > 0 ? info.first - 1 : info.last;
     budget.storageBytes = info.maxBytes;

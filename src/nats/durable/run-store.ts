@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { Broker, BrokerStream, Connector, Reply, StreamFault, StreamInfo } from '../../contract/broker.js';
 import { ConnectionError, RunDeletedError, StorageFullError } from '../nats-errors.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
@@ -14,6 +15,8 @@ const MAX_REQUEST_MS = 2_000;
 /** Of `storageBytes`, for each stream. Servers have round limits: a half could use one up, and leave the next stream nothing. */
 const SHARE = 0.45;
 const MIN_STREAM_BYTES = 2 ** 16;
+/** The pause between two tries to find room grows up to about this. */
+const ROOM_PAUSE_MS = 1_000;
 
 export type StreamSymptom = 'takes no messages' | 'cannot be read';
 
@@ -30,19 +33,35 @@ export class RunStore {
   readonly failed: (error: unknown) => void;
   /** How long records have been tried in vain. Time without a server does not count. */
   private unstoredMs = 0;
+  /** How long the run has waited for room to begin or to be taken over. */
+  private waitedMs = 0;
+  /** The smallest size that was too large for the state, since the last pause. */
+  private refusedBytes = Number.POSITIVE_INFINITY;
+  private readonly changed: () => void;
 
-  constructor(broker: Broker, connector: Connector, options: CheckedRun, failed: (error: unknown) => void) {
+  constructor(
+    broker: Broker,
+    connector: Connector,
+    options: CheckedRun,
+    failed: (error: unknown) => void,
+    changed: () => void,
+  ) {
     this.broker = broker;
     this.connector = connector;
     this.options = options;
     this.failed = failed;
+    this.changed = changed;
     this.timers = new Timers(connector.clock);
     this.state = streamOfRun(broker, options.name, options.run, 'state');
     this.results = streamOfRun(broker, options.name, options.run, 'results');
   }
 
+  get isWaitingForRoom(): boolean {
+    return this.waitedMs > 0;
+  }
+
   /** Creates a stream unless it exists. It reserves its room, on a small server less. Only a stream without a limit can take that room away. */
-  create(stream: BrokerStream, done: (info: StreamInfo) => void): void {
+  create(stream: BrokerStream, done: (info: StreamInfo) => void, full: (fault: StreamFault) => void): void {
     const { replicas, storageBytes } = this.options;
     const { clock } = this.connector;
     const until = clock.now() + SETUP_MS;
@@ -50,12 +69,42 @@ export class RunStore {
     const shrink = stream === this.state ? 8 : 4;
     const attempt = (maxBytes: number): void =>
       stream.create({ replicas, maxBytes: Math.max(MIN_STREAM_BYTES, Math.floor(maxBytes)) }, (...[fault, info]) => {
+        if (fault?.kind === 'full' && stream === this.state) this.refusedBytes = maxBytes;
         if (!fault) done(info);
         else if (fault.kind === 'full' && maxBytes > MIN_STREAM_BYTES) attempt(maxBytes / shrink);
-        else if (fault.kind === 'full' || fault.kind === 'refused' || clock.now() > until) this.fail(stream, fault);
+        else if (fault.kind === 'full') full(fault);
+        else if (fault.kind === 'refused' || clock.now() > until) this.fail(stream, fault);
         else this.timers.after(RETRY_MS, () => attempt(maxBytes));
       });
-    attempt(storageBytes * SHARE);
+    let bytes = storageBytes * SHARE;
+    // While this run asks in vain, its state takes room that another run could begin with.
+    while (bytes >= this.refusedBytes) bytes /= shrink;
+    attempt(bytes);
+  }
+
+  /** Makes the next state smaller than one that has left no room for the results. Returns false if it cannot be. */
+  shrinkState({ maxBytes }: StreamInfo): boolean {
+    this.refusedBytes = Math.min(this.refusedBytes, maxBytes);
+    return maxBytes > MIN_STREAM_BYTES;
+  }
+
+  /** Calls `again` after a pause, or fails if the pauses have added up to `storageTimeout`. */
+  awaitRoom(stream: BrokerStream, fault: StreamFault, again: () => void): void {
+    const leftMs = this.options.storageTimeout - this.waitedMs;
+    if (leftMs <= 0) return this.fail(stream, fault);
+    // Runs that try in step would take the room from each other every time. A hash keeps virtual time repeatable.
+    const jitter = createHash('sha256').update(this.connector.uniqueId()).digest().readUInt8() / 256;
+    const ms = Math.min(leftMs, Math.ceil(Math.min(RETRY_MS + this.waitedMs, ROOM_PAUSE_MS) * (0.5 + jitter)));
+    this.waitedMs += ms;
+    this.refusedBytes = Number.POSITIVE_INFINITY;
+    this.changed();
+    this.timers.after(ms, again);
+  }
+
+  foundRoom(): void {
+    if (!this.isWaitingForRoom) return;
+    this.waitedMs = 0;
+    this.changed();
   }
 
   /** Answers with undefined if the stream does not exist. */

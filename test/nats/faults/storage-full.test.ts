@@ -55,6 +55,14 @@ it.each(['8MB', '512MB', '1GB'])('a run leaves room for others on a server with 
   expect(await end).toEqual([0]);
 });
 
+it('twenty runs that start together all complete, although they cannot all reserve their room', async () => {
+  const url = await serverWith('2GB');
+  const { pool } = hosted(url);
+  const runs = numbers(20).map((n) => resultsOf(natsPool({ ...pool, run: `r${n}`, scheduler: [n] })));
+  expect((await Promise.all(runs)).flat()).toEqual(numbers(20));
+  expect(await streamsOf(url, pool.name)).toEqual([]);
+});
+
 it('status$ says that storage is full, and the run goes on when there is room', async () => {
   const url = await serverWith('6MB');
   const { pool$, tasks$, end } = await begun(url);
@@ -92,10 +100,12 @@ it.each([
     'reserved',
     async (url: string) => (await operator(url)).streams.add({ name: 'other', max_bytes: 6 * 2 ** 20 - 100_000 }),
   ],
-])('a run fails at its start if the room is %s, and leaves nothing on the server', async (_, take) => {
+])('a run fails before it begins if the room is %s, and leaves nothing on the server', async (_, take) => {
   const connection = await serverWith('6MB');
   await take(connection);
-  expect(await endOf(natsPool({ connection, name: 'late', scheduler: [1] }))).toBeInstanceOf(StorageFullError);
+  expect(await endOf(natsPool({ connection, name: 'late', scheduler: [1], storageTimeout: 300 }))).toBeInstanceOf(
+    StorageFullError,
+  );
   expect(await streamsOf(connection, 'late')).toEqual([]);
 });
 
