@@ -9,6 +9,7 @@ import { report, trace } from 'rearguard/report';
 import { showProgress } from 'rearguard/terminal';
 import { filter, firstValueFrom, type Observable } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { startNatsServer } from '../../scripts/nats-server.mjs';
 import { temporaryFolder } from '../examples/example.js';
 import { all, anyWorker, fixture } from '../support/mission.js';
 import { natsServer } from '../support/nats/server.js';
@@ -17,8 +18,8 @@ const server = natsServer();
 let pools = 0;
 
 /** Starts the host `one`, and returns the options of its controllers. */
-function served(options: object = {}) {
-  const common = { connection: server().url, name: `watched-${++pools}`, logs: 'capture' as const };
+function served(options: object = {}, connection = server().url) {
+  const common = { connection, name: `watched-${++pools}`, logs: 'capture' as const };
   const host = serveWorkers({ ...common, worker: anyWorker, host: 'one', size: 1, ...options });
   onTestFinished(() => host.terminate());
   return common;
@@ -69,6 +70,16 @@ describe('lines of hosts', () => {
     await Promise.all([second.run(print('second\n')), deaf.run(print('third\n'))]);
     await Promise.all([first.terminate(), second.close(), deaf.close()]);
     expect(lines.map(texts)).toEqual([['one: first'], ['one: second'], []]);
+  });
+
+  it('are cut if they are larger than max_payload', async () => {
+    const small = await startNatsServer({ config: 'max_payload: 4096' });
+    onTestFinished(small.close);
+    const scheduler = [print(`${'😀'.repeat(5_000)}\nshort\n`)];
+    const pool$ = natsPool<unknown, unknown>({ ...served({}, small.url), scheduler });
+    const lines = linesOf(pool$);
+    await all(pool$);
+    expect(texts(lines)).toEqual([expect.stringMatching(/^one: 😀{500,}… \[cut: .*\]$/u), 'one: short']);
   });
 
   it('take no storage, and each is either sent or counted as dropped', async () => {

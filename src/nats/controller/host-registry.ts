@@ -153,7 +153,8 @@ export class HostRegistry {
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
     if (notice.type === 'failed') return this.config.failed(host, notice);
-    const { room, confirmed, storeFault, details } = notice;
+    const { room, confirmed, storeFault } = notice;
+    const details = { ...notice.details, labels: host.details.labels };
     Object.assign(host, { room, confirmed, storeFault, details, mayYield: true });
     this.config.changed(host);
   }

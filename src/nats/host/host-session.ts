@@ -15,12 +15,12 @@ import {
   type Terms,
   type UpMessage,
 } from '../protocol/messages.js';
-import { writeNotice } from '../protocol/packet.js';
 import { serverCheck } from '../protocol/server-outages.js';
 import { oneController, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
 import type { BroadcastHistory } from './broadcast-history.js';
+import { fitNotice } from './fit-notice.js';
 import type { HostCrew } from './host-crew.js';
 import {
   type Batch,
@@ -145,7 +145,8 @@ export class HostSession implements Tenant {
   }
 
   notify(notice: HostNotice): void {
-    this.host.broker.publish(oneController(this.host.pool, this.terms.controller), writeNotice(notice));
+    const { broker, pool } = this.host;
+    broker.publish(oneController(pool, this.terms.controller), fitNotice(notice, broker.maxMessageBytes));
   }
 
   /** Takes no more tasks, and gives back those that were not begun. With `why`, it aborts the others. */
@@ -254,8 +255,9 @@ export class HostSession implements Tenant {
   private beat(): void {
     const { id: session, room, storeFault } = this;
     const { confirmed } = this.channel;
+    const { labels: _, ...details } = this.host.details();
     this.toldRoom = room;
-    this.notify({ type: 'heartbeat', session, room, confirmed, storeFault, details: this.host.details() });
+    this.notify({ type: 'heartbeat', session, room, confirmed, storeFault, details });
   }
 
   private tick(): void {

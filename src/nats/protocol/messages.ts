@@ -83,7 +83,8 @@ export interface Heartbeat {
   readonly confirmed: number;
   /** Set if its last try to store a packet has failed. */
   readonly storeFault: StreamFault['kind'] | undefined;
-  readonly details: HostDetails;
+  /** The labels never change, and came with `joined`. Of the workers it has as many as fit into a message. */
+  readonly details: Omit<HostDetails, 'labels'>;
 }
 
 /** A batch for one slot. To the controller's plan, each slot is a worker. */
