@@ -1,6 +1,18 @@
+import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
-import { chores, consume, pass, resultsOf, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
+import {
+  type Chore,
+  chores,
+  consume,
+  pass,
+  passUntil,
+  resultsOf,
+  settle,
+  sleep,
+  warnings,
+  withFleet,
+} from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 
 describe('a host', () => {
@@ -213,4 +225,20 @@ it('a host and a controller each warn once of messages from another version', ()
     await pass(100);
     for (const [, receive] of subscribe.mock.calls) receive(new Uint8Array(40).fill(200));
     expect(told.map(([text]) => text)).toEqual(Array(2).fill(expect.stringContaining('same version')));
+  }));
+
+it('a solver gets the reason with which its pool is terminated', () =>
+  withFleet(async (fleet) => {
+    let signal: AbortSignal | undefined;
+    const worker = inlineWorker<Chore, string>(async ({ name }, context) => {
+      signal = context.signal;
+      await sleep(undefined, signal);
+      return name;
+    });
+    fleet.host({ worker });
+    const pool = fleet.open();
+    const call = pool.run({ name: 'task' }).catch(() => undefined);
+    await passUntil('it runs', () => signal);
+    await settle<unknown>('it has ended', [pool.terminate(new RangeError('mine')), call]);
+    expect(signal?.reason).toMatchObject({ name: 'RangeError', message: 'mine' });
   }));

@@ -88,6 +88,8 @@ export class HostRegistry {
   /** Says goodbye, and calls `done` when each host has answered or fallen silent. */
   part(parting: Parting, done: () => void): void {
     this.farewell = { parting, done };
+    // Sends the aborts that wait in the channels: they carry the reason. If they get lost, the host gives its own.
+    if (parting.how === 'over') for (const { channel } of this.hosts.values()) channel.whenConfirmed(() => undefined);
     this.announce();
     for (const host of [...this.hosts.values()]) {
       host.channel.close();
