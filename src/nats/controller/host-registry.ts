@@ -89,6 +89,8 @@ export class HostRegistry {
   /** Says goodbye, and calls `done` when each host has answered or fallen silent. */
   part(parting: Parting, done: () => void): void {
     this.farewell = { parting, done };
+    // Sends the aborts that wait in the channels: they carry the reason. If they get lost, the host gives its own.
+    if (parting.how === 'over') for (const { channel } of this.hosts.values()) channel.whenConfirmed(() => undefined);
     this.announce();
     for (const host of [...this.hosts.values()]) {
       host.channel.close();
@@ -150,7 +152,8 @@ export class HostRegistry {
     const host = this.heardFrom(notice.session, false);
     if (!host) return this.expired.has(notice.session) ? this.tellExpired(notice.session) : undefined;
     if (notice.type === 'failed') return this.config.failed(host, notice);
-    const { room, confirmed, storeFault, details } = notice;
+    const { room, confirmed, storeFault } = notice;
+    const details = { ...notice.details, labels: host.details.labels };
     Object.assign(host, { room, confirmed, storeFault, details, mayYield: true });
     this.config.changed(host);
   }

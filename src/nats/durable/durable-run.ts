@@ -151,7 +151,10 @@ export class DurableRun {
         this.leading?.leader.takeover?.answered(answer);
         return answer;
       },
-      describe: (status) => ({ ...journal.describe(status), storageFull: this.leading?.leader.isStorageFull ?? false }),
+      describe: (status) => ({
+        ...journal.describe(status, this.leading?.leader.takeover),
+        storageFull: Boolean(this.store?.isWaitingForRoom || this.leading?.leader.isStorageFull),
+      }),
     };
   }
 
@@ -166,7 +169,8 @@ export class DurableRun {
   }
 
   private connected(broker: Broker): void {
-    this.store = new RunStore(broker, this.connector, this.options, (error) => this.fail(error));
+    const changed = (): void => this.crew.engine.changed();
+    this.store = new RunStore(broker, this.connector, this.options, (error) => this.fail(error), changed);
     this.elect(this.store);
   }
 
@@ -182,6 +186,7 @@ export class DurableRun {
         this.leading = { lead, leader: new RunLeader({ store, lead, crew, journal, source, budget }) };
         if (this.endWhenWon) this.endWhenWon();
         else if (lead.record.epoch > 1 && !isRepeatable(this.options)) this.fail(cannotResume(this.options));
+        else if (lead.previous) crew.engine.changed();
       },
     });
   }
