@@ -112,7 +112,7 @@ describe('a host', () => {
       const long = one.run({ name: 'long', ms: 1_000 });
       await pass(100);
       other.pause();
-      const calls = [other.run({ name: 'plain' }), other.run({ name: 'labelled' }, { on: 'gpu' })];
+      const calls = [other.run({ name: 'plain', ms: 2_000 }), other.run({ name: 'labelled' }, { on: 'gpu' })];
       other.resume();
       await settle('the calls have ended', [long, ...calls]);
       expect(fleet.executionsOf('labelled')).toMatchObject([{ host: 'h1' }]);
