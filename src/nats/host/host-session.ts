@@ -22,7 +22,6 @@ import { oneController, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
 import type { BroadcastHistory } from './broadcast-history.js';
-import { fitNotice } from './fit-notice.js';
 import type { HostCrew } from './host-crew.js';
 import {
   type Batch,
@@ -35,6 +34,7 @@ import {
   type Tenant,
 } from './host-model.js';
 import { LogForwarder } from './log-forwarder.js';
+import { truncateNotice } from './truncate-notice.js';
 
 /** Controllers that share a host learn of each other's load after this time. */
 const NEWS_MS = 10;
@@ -150,7 +150,7 @@ export class HostSession implements Tenant {
 
   notify(notice: HostNotice): void {
     const { broker, pool } = this.host;
-    broker.publish(oneController(pool, this.terms.controller), fitNotice(notice, broker.maxMessageBytes));
+    broker.publish(oneController(pool, this.terms.controller), truncateNotice(notice, broker.maxMessageBytes));
   }
 
   /** Takes no more tasks, and gives back those that were not begun. With `why`, it aborts the others. */

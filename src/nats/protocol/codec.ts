@@ -2,7 +2,7 @@ import { types } from 'node:util';
 import { Deserializer, Serializer } from 'node:v8';
 import { cannotClone, describeClass } from '../../wire/clone-fault.js';
 import { copyOf, joined, type Parts, PartsCursor } from './byte-parts.js';
-import { refuseUnreadable } from './refuse-unreadable.js';
+import { refuseUnreadableClone } from './refuse-unreadable-clone.js';
 
 /** The position in this list stands for the class in a message. */
 const VIEWS = [
@@ -76,7 +76,7 @@ export function encodeParts(value: unknown): Parts {
   writer.writeHeader();
   writer.writeValue(value);
   const clone = writer.releaseBuffer();
-  refuseUnreadable(value, clone.length);
+  refuseUnreadableClone(value, clone.length);
   clone.writeUInt32BE(clone.length - PREFIX.length);
   // V8 refuses a format newer than its own. 16 differs from 15 only for buffers above 4 GiB.
   if (clone[PREFIX.length + 1] === 16) clone[PREFIX.length + 1] = 15;

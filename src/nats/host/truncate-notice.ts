@@ -5,7 +5,7 @@ import { writeNotice } from '../protocol/packet.js';
 const SHRINK = 0.9;
 
 /** Writes a notice, cut to `maxBytes`. A notice is one message, and a message that is too large ends the connection. */
-export function fitNotice(notice: HostNotice, maxBytes: number): Uint8Array {
+export function truncateNotice(notice: HostNotice, maxBytes: number): Uint8Array {
   let bytes = writeNotice(notice);
   for (let share = 1; bytes.length > maxBytes && share > Number.EPSILON; ) {
     share *= Math.min(SHRINK, maxBytes / bytes.length);

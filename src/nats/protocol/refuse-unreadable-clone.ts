@@ -12,7 +12,7 @@ const ENVELOPE_DEPTH = 10;
  * @param cloneBytes - size of its clone
  * @throws DOMException: `DataCloneError` for compiled code, which V8 leaves out. RangeError: it is nested too deeply.
  */
-export function refuseUnreadable(value: unknown, cloneBytes: number): void {
+export function refuseUnreadableClone(value: unknown, cloneBytes: number): void {
   // Most values are trees, and to remember their objects would take longer than to clone them. A tree has fewer members than its clone has bytes.
   if (new Walk(cloneBytes).fits(value, 0) || new Walk(Number.POSITIVE_INFINITY, new Set()).fits(value, 0)) return;
   throw new RangeError(`more than ${MAX_DEPTH} levels of nesting cannot be sent to another machine: send a flat list`);
