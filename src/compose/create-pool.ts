@@ -15,6 +15,7 @@ import { PoolMembership } from '../quorum/pool-members.js';
 import { termination } from '../quorum/termination.js';
 import { promiseSink } from '../results/promise-sink.js';
 import { fairClock, wallClock } from '../runtime/clocks.js';
+import { eventLoopOf } from '../runtime/event-loop.js';
 import { windowIntake } from './window-intake.js';
 
 /** Wraps a kind of timer so that it does not count time in which this thread was blocked. */
@@ -56,7 +57,8 @@ export function assemblePool(
   const { maxQueue = Number.POSITIVE_INFINITY } = options;
   const watch = new ObserverHub(() => clock.now());
   if (channels) watch.add(channels(options.name, captureContext()));
-  const patience = { startTimeout, stopTimeout, checkClones };
+  const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
+  const patience = { startTimeout, stopTimeout, checkClones, eventLoop };
   const later = (work: () => void): void => void clock.schedule(work);
   const capacity = capacityOf(options);
   const config = { window: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later };

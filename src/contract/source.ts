@@ -56,8 +56,18 @@ export interface Source {
   readonly watch?: ((report: (state: MemberState) => void) => void) | undefined;
 }
 
-/** Time limits in ms for a scheduler that has to be started, and how its tasks are cloned. */
+/** The clock and the event loop, as far as pulling needs them. */
+export interface EventLoop {
+  /** Milliseconds since any fixed moment. */
+  now(): number;
+  /** Calls `resume` once in a later macrotask. Returns a function that cancels the call. */
+  yieldToLoop(resume: () => void): () => void;
+}
+
+/** What a pool tells the schedulers that it opens: time limits in ms, how tasks are cloned, and its clock. */
 export interface SourceStartOptions {
+  /** Times the pulls from an iterable. Default: the real one. */
+  readonly eventLoop?: EventLoop | undefined;
   /** Whether tasks that cloning would silently change are refused, if tasks are cloned at all. Default false. */
   readonly checkClones?: boolean | undefined;
   /** Maximum time until the scheduler is ready. */

@@ -1,13 +1,7 @@
+import type { SchedulerLike } from 'rxjs';
 import { captureContext } from '#platform';
+import type { EventLoop } from '../contract/source.js';
 import { nextTurn } from './next-turn.js';
-
-/** The clock and the event loop, as far as pulling needs them. */
-export interface EventLoop {
-  /** Milliseconds since any fixed moment. */
-  now(): number;
-  /** Calls `resume` once in a later macrotask. Returns a function that cancels the call. */
-  yieldToLoop(resume: () => void): () => void;
-}
 
 /** The real clock and event loop. */
 export const eventLoop: EventLoop = {
@@ -17,3 +11,27 @@ export const eventLoop: EventLoop = {
     return nextTurn(() => inContext(resume));
   },
 };
+
+/**
+ * The event loop of a clock that tests may make virtual. No real turn comes while virtual time runs, so a timer of the
+ * clock resumes, too. The first of the two counts.
+ */
+export const eventLoopOf = (clock: SchedulerLike): EventLoop => ({
+  now: () => clock.now(),
+  yieldToLoop(resume) {
+    let isWaiting = true;
+    const cancel = (): void => {
+      isWaiting = false;
+      cancelTurn();
+    };
+    const resumeOnce = (): void => {
+      if (!isWaiting) return;
+      cancel();
+      resume();
+    };
+    const cancelTurn = eventLoop.yieldToLoop(resumeOnce);
+    // Never unsubscribed: that breaks the virtual time of RxJS if the timer is due.
+    clock.schedule(resumeOnce);
+    return cancel;
+  },
+});

@@ -1,4 +1,4 @@
-import type { EventLoop } from './event-loop.js';
+import type { EventLoop } from '../contract/source.js';
 
 /** Longest time that pulling may block the event loop. */
 const SLICE_MS = 4;

@@ -1,6 +1,6 @@
-import type { OpenSource } from '../contract/source.js';
+import type { EventLoop, OpenSource } from '../contract/source.js';
 import { iteratorFrom } from '../interop/iterator-protocol.js';
-import { type EventLoop, eventLoop } from '../runtime/event-loop.js';
+import { eventLoop } from '../runtime/event-loop.js';
 import { failedSource } from './failed-source.js';
 import { IteratorSource } from './iterator-source.js';
 import { readOnce } from './refuse-second-read.js';

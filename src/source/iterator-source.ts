@@ -1,7 +1,6 @@
 import { emptyArray } from '../collections/empty-array.js';
-import type { Source, SourceSink } from '../contract/source.js';
+import type { EventLoop, Source, SourceSink } from '../contract/source.js';
 import { stepOf } from '../interop/iterator-protocol.js';
-import type { EventLoop } from '../runtime/event-loop.js';
 import { TimeSlice } from '../runtime/time-slice.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../wire/estimate-bytes.js';
 import { reportUnhandled } from './report-unhandled.js';

@@ -93,7 +93,7 @@ function opener<T>(
     case 'async iterable':
       return fromAsyncIterable(given as AsyncIterable<T>);
     case 'iterable':
-      return fromIterable(given as Iterable<T>);
+      return (sink, patience) => fromIterable(given as Iterable<T>, patience?.eventLoop)(sink);
     case undefined:
       return undefined;
   }

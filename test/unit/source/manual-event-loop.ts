@@ -1,4 +1,4 @@
-import type { EventLoop } from '../../../src/runtime/event-loop.js';
+import type { EventLoop } from '../../../src/contract/source.js';
 
 /** An event loop and a clock that the test controls. */
 export class ManualEnv implements EventLoop {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { natsPool, serveWorkers } from 'rearguard/nats';
 import { inlineNats, inlineWorker } from 'rearguard/testing';
-import { map, share, timer, toArray } from 'rxjs';
+import { map, share, takeUntil, timer, toArray } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { expect, it } from 'vitest';
 import { runs } from '../../support/property-runs.js';
@@ -28,7 +28,7 @@ it('many machines work in a TestScheduler although many timers are due in one fr
           if (incident === 'restart') nats.restart(1_000);
         });
         natsPool<number, number>({ ...pool, scheduler: [1, 2, 3], timeout, leaseTimeout: 30_000, ackWait: 30_000 })
-          .pipe(toArray())
+          .pipe(toArray(), takeUntil(timer(3_600_001)))
           .subscribe((all) => results.push(all.sort()));
       });
       expect(results).toEqual([[1, 2, 3]]);
