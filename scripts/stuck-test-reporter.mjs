@@ -1,0 +1,36 @@
+import { subscribe } from 'node:diagnostics_channel';
+
+/**
+ * Names a test file that does not end, and kills the processes of the tests, so that the run goes on and fails.
+ * The time limit of a test is a timer in its own process. It never fires in an endless loop, such as virtual time that goes on for ever.
+ */
+export default class StuckTestReporter {
+  #timers = new Map();
+  #processes = new Set();
+  #limitMs;
+
+  /** The default is longer than all tests together. */
+  constructor({ limitMs = 30 * 60_000 } = {}) {
+    this.#limitMs = limitMs;
+    subscribe('child_process', ({ process: child }) => {
+      this.#processes.add(child);
+      child.once('exit', () => this.#processes.delete(child));
+    });
+  }
+
+  onTestModuleQueued(file) {
+    this.#timers.set(file.id, setTimeout(() => this.#giveUp(file), this.#limitMs).unref());
+  }
+
+  onTestModuleEnd(file) {
+    clearTimeout(this.#timers.get(file.id));
+    this.#timers.delete(file.id);
+  }
+
+  #giveUp({ relativeModuleId }) {
+    console.error(`${relativeModuleId} has not ended after ${this.#limitMs / 1000} s. All running tests are killed.`);
+    for (const timer of this.#timers.values()) clearTimeout(timer);
+    // Vitest does not say which process runs a file.
+    for (const child of this.#processes) if (child.connected) child.kill('SIGKILL');
+  }
+}
