@@ -118,7 +118,7 @@ describe('a result stream', () => {
       fleet.host();
       const run = fleet.run(chores(3));
       await pass(40_000);
-      expect(`${run.ending}`).toMatch(/^ConnectionError: .*_RESULTS .*cannot be read/);
+      expect(`${run.ending}`).toMatch(/^ConnectionError: .*_RESULTS .*cannot be read.* paused its consumer.* disk/);
     }));
 });
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { StreamStore } from '../../src/testing/nats/stream-store.js';
-import { chores, pass, resultsOf, settle, withFleet } from '../support/fleet/fleet.js';
+import { fault, StreamStore } from '../../src/testing/nats/stream-store.js';
+import { chores, type Fleet, pass, resultsOf, settle, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 
 /** The smallest stream. A run needs two. */
@@ -86,3 +86,40 @@ it('a run that is terminated at any moment of its wait ends at once, and leaves 
     },
     { storageBytes: STREAM, delay: 1 },
   ));
+
+/** Kills the controller of a run, and starts another while the streams take no message for `fullMs`. */
+async function takeOverWithoutRoom(fleet: Fleet, fullMs: number) {
+  const tasks = chores(2, { ms: 2_000 });
+  const options = { leaseTimeout: 2_000, storageTimeout: 10_000 };
+  fleet.host();
+  const first = fleet.run(tasks, options);
+  await pass(1_000);
+  first.kill();
+  const until = Date.now() + fullMs;
+  const { append } = StreamStore.prototype;
+  // `withFleet` puts the original back.
+  StreamStore.prototype.append = function (...message) {
+    return Date.now() < until ? fault('full', 'maximum bytes exceeded') : append.apply(this, message);
+  };
+  return fleet.run(tasks, options);
+}
+
+it('a takeover waits for room, says so, and then finishes the run', () =>
+  withFleet(async (fleet) => {
+    const next = await takeOverWithoutRoom(fleet, 8_000);
+    await pass(7_000);
+    expect([next.ending, latest(next.pool$.status$).storageFull]).toEqual([undefined, true]);
+    expect((await resultsOf(next)).sort()).toEqual(['0', '1']);
+    expect(latest(next.pool$.status$).storageFull).not.toBe(true);
+  }));
+
+it('a takeover fails after storageTimeout, and leaves the run to a later controller', () =>
+  withFleet(async (fleet) => {
+    const next = await takeOverWithoutRoom(fleet, 20_000);
+    await pass(10_000);
+    expect(next.ending).toBeUndefined();
+    await pass(10_000);
+    expect(next.ending).toMatchObject({ name: 'StorageFullError' });
+    expect((await resultsOf(fleet.run(chores(2, { ms: 2_000 })))).sort()).toEqual(['0', '1']);
+    expect(fleet.runsBegunAt).toHaveLength(1);
+  }));

@@ -127,7 +127,8 @@ export class RunStore {
 
   broken(stream: BrokerStream, symptom: StreamSymptom): void {
     const advice = 'look in its log for a disk that was full or has failed, restart it, and start the run again';
-    const message = `it ${symptom}, although the server answers: ${advice}`;
+    const unless = symptom === 'cannot be read' ? 'unless somebody has paused its consumer, ' : '';
+    const message = `it ${symptom}, although the server answers: ${unless}${advice}`;
     this.fail(stream, { kind: 'damaged', message });
   }
 
