@@ -47,7 +47,8 @@ test('each message is read as it was written, however far the readers are behind
       }
       for (const side of both) while (side.unread.length > 0) readOne(side);
     }),
-    runs(40),
+    // Random sequences seldom fill the file.
+    { ...runs(40), examples: [[Array(3).fill({ end: 0, writes: true, bytes: 5 * MB })]] },
   );
   expect(refused, 'some sequences fill the file').toBeGreaterThan(0);
 });
