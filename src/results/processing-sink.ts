@@ -106,10 +106,12 @@ export function processingSink(
   return {
     timed: false,
     deliver(_worker, tasks, values) {
+      if (muted) return values.length;
       for (const [i, task] of tasks.entries()) backlog.push({ task, value: values[i] });
       return processBacklog();
     },
     parts(_worker, task, values) {
+      if (muted) return values.length;
       for (const value of values) backlog.push({ task, value });
       return processBacklog();
     },

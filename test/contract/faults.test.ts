@@ -169,6 +169,12 @@ describeBoth((hire) => {
     expect((await report(hire().mission(jobs(3), { [option]: fail }))).failure?.error).toBe(error);
   });
 
+  it('errors if a task fails while the results of its batch are on their way to processResult', async () => {
+    const tasks: Job[] = [{ n: 0, fault: 'throw' }, { n: 1 }, { n: 2, values: 2 }, { n: 3 }];
+    const pool$ = hire({ size: 1 }).mission(tasks, { batch: 4, processResult: (result) => result });
+    expect((await report(pool$)).failure?.error).toBeInstanceOf(TaskError);
+  });
+
   it('refuses a wrong option at the call', () => {
     const { mission, open } = hire();
     expect(() => mission([], { queueCapacity: 0 })).toThrow('queueCapacity must be a whole number from 1: got 0');

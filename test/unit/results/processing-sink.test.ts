@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { Task } from '../../../src/contract/task.js';
 import { type Processing, processingSink } from '../../../src/results/processing-sink.js';
 import { PushOutput } from '../../../src/results/value-sink.js';
 import { runs } from '../../support/property-runs.js';
@@ -176,6 +177,15 @@ describe('processResult', () => {
       expect(desk.emitted).toEqual([]);
     },
   );
+
+  test('holds no results that come after nobody listens', () => {
+    const desk = new Desk();
+    desk.sink.mute();
+    expect(give(desk.sink, [0, 1])).toBe(2);
+    expect(desk.sink.parts(1, tasks(2)[0] as Task, ['a', 'b', 'c'])).toBe(3);
+    desk.sink.over();
+    expect([desk.begun, desk.heard.isDrained]).toEqual([[], true]);
+  });
 
   test('has nothing to do with tasks that failed or were cancelled', () => {
     const desk = new Desk();
