@@ -30,7 +30,7 @@ const ROOMS = {
     knows: [],
   },
   api: { uses: ['compose', 'pool', 'options', 'runtime', 'interop', 'errors'], knows: [] },
-  testing: { uses: ['collections', 'crew', 'errors', 'link', 'options', 'worker'], knows: [] },
+  testing: { uses: ['collections', 'errors', 'link', 'options', 'runtime', 'worker'], knows: [] },
   terminal: { uses: ['options'], knows: [] },
   report: { uses: ['errors', 'collections', 'runtime'], knows: [] },
   otel: { uses: ['errors', 'options', 'pool', 'runtime'], knows: [] },

@@ -1,4 +1,3 @@
-import { asyncScheduler } from 'rxjs';
 import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../contract/scheduler.js';
 import type { OpenSource } from '../contract/source.js';
@@ -11,7 +10,7 @@ import { markTasks } from '../queue/key-and-priority.js';
 import { makeSink, type ResultConsumer } from '../results/make-sink.js';
 import type { InContext } from '../results/result-sink.js';
 import type { KeptStream, MakeSink, StreamJournal } from '../results/stream-journal.js';
-import { fairClock } from '../runtime/clocks.js';
+import { fairClock, rxjsClock } from '../runtime/clocks.js';
 import type { StartScheduler } from '../source/from-thread.js';
 import { fromWritableStream } from '../source/from-writable-stream.js';
 import { sourceOf } from '../source/open-scheduler.js';
@@ -20,7 +19,7 @@ import { sourceInContext } from '../source/source-in-context.js';
 /** Starts the scheduler of a `fromThread`, in a thread or inline. */
 const startScheduler: StartScheduler = (thread, data, patience, events) =>
   thread.kind === 'inline'
-    ? inlineScheduler({ ...patience, tasks: thread.tasks, data, clock: asyncScheduler }, events)
+    ? inlineScheduler({ ...patience, tasks: thread.tasks, data, clock: rxjsClock }, events)
     : schedulerThread({ ...patience, source: thread, data, clock: fairClock }, events);
 
 /** Where the results of a stream go, and in which form. */

@@ -1,4 +1,4 @@
-import { asyncScheduler, type SchedulerLike } from 'rxjs';
+import type { SchedulerLike } from 'rxjs';
 import { inlineLinks } from '#inline';
 import { carriers, lingeringThreads, openLogs, toTable, warnOnce } from '#platform';
 import type { OpenLink } from '../link/link.js';
@@ -7,7 +7,7 @@ import { windowLinks } from '../link/window-link.js';
 import type { CheckedPoolOptions, CheckedWorker } from '../options/check-options.js';
 import { cloneOption } from '../options/clone-option.js';
 import { checkWindowLimits } from '../options/window-option-rules.js';
-import { fairClock, wallClock } from '../runtime/clocks.js';
+import { fairClock, rxjsClock, wallClock } from '../runtime/clocks.js';
 
 /**
  * Returns the function that starts the workers of a pool. Each pool needs its own.
@@ -52,4 +52,4 @@ const INLINE_WARNING =
 
 /** Returns the clock of a pool with such workers. Without threads, it is one that can be virtual. */
 export const clockOf = ({ kind }: Pick<CheckedWorker, 'kind'>): SchedulerLike =>
-  kind === 'inline' ? asyncScheduler : wallClock;
+  kind === 'inline' ? rxjsClock : wallClock;

@@ -9,13 +9,7 @@ export type StartTimer = (work: () => void, ms: number) => CancelTimer;
 /** Returns the timers of a clock. */
 export function timersOf(clock: SchedulerLike): StartTimer {
   return (work, ms) => {
-    let isOn = true;
-    const dueAt = clock.now() + ms;
-    const waiting = clock.schedule(() => isOn && work(), ms);
-    return () => {
-      isOn = false;
-      // Let a timer fire that is due now: the virtual time of RxJS breaks if it is unsubscribed.
-      if (ms > 0 && clock.now() !== dueAt) waiting.unsubscribe();
-    };
+    const timer = clock.schedule(work, ms);
+    return () => timer.unsubscribe();
   };
 }

@@ -1,4 +1,4 @@
-import { asyncScheduler, type SchedulerLike } from 'rxjs';
+import { asyncScheduler, type SchedulerLike, Subscription } from 'rxjs';
 import { afterPendingEvents, now } from '#platform';
 import { FairClock } from './fair-clock.js';
 
@@ -6,6 +6,21 @@ import { FairClock } from './fair-clock.js';
 export const wallClock: SchedulerLike = {
   now,
   schedule: asyncScheduler.schedule.bind(asyncScheduler) as SchedulerLike['schedule'],
+};
+
+/**
+ * The clock of inline pools and of the status: `asyncScheduler`, which tests can make virtual. A timer may be cancelled
+ * in the frame in which it is due. It cannot reschedule itself.
+ */
+export const rxjsClock: SchedulerLike = {
+  now: () => asyncScheduler.now(),
+  schedule(work: (this: never, state: never) => void, ms = 0, state?: unknown) {
+    const dueAt = asyncScheduler.now() + ms;
+    // A timer that is due fires for nothing: the virtual time of RxJS can break if it is unsubscribed.
+    const own = new Subscription(() => asyncScheduler.now() === dueAt || timer.unsubscribe());
+    const timer = asyncScheduler.schedule(() => own.closed || work.call(undefined as never, state as never), ms);
+    return own;
+  },
 };
 
 /** The clock for every timeout that is held against a worker or another party. */

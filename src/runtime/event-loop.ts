@@ -19,19 +19,16 @@ export const eventLoop: EventLoop = {
 export const eventLoopOf = (clock: SchedulerLike): EventLoop => ({
   now: () => clock.now(),
   yieldToLoop(resume) {
-    let isWaiting = true;
     const cancel = (): void => {
-      isWaiting = false;
       cancelTurn();
+      timer.unsubscribe();
     };
     const resumeOnce = (): void => {
-      if (!isWaiting) return;
       cancel();
       resume();
     };
     const cancelTurn = eventLoop.yieldToLoop(resumeOnce);
-    // Never unsubscribed: that breaks the virtual time of RxJS if the timer is due.
-    clock.schedule(resumeOnce);
+    const timer = clock.schedule(resumeOnce);
     return cancel;
   },
 });

@@ -1,5 +1,6 @@
-import { asyncScheduler, Observable, type SchedulerLike, type Subscription } from 'rxjs';
+import { Observable, type SchedulerLike, type Subscription } from 'rxjs';
 import { captureContext } from '#platform';
+import { rxjsClock } from '../../runtime/clocks.js';
 
 /** Minimum time between two samples of a changing status. A change of phase is emitted at once. */
 const SAMPLE_MS = 100;
@@ -17,7 +18,7 @@ export interface StatusSource<S> {
 /**
  * Emits the status on subscription, then samples while it changes. Costs nothing without subscribers. Never completes.
  */
-export function statusStream<S>(core: StatusSource<S>, clock: SchedulerLike = asyncScheduler): Observable<S> {
+export function statusStream<S>(core: StatusSource<S>, clock: SchedulerLike = rxjsClock): Observable<S> {
   return new Observable((subscriber) => {
     let { phase } = core;
     let sample: Subscription | undefined;

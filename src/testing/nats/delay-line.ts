@@ -1,25 +1,25 @@
-import { asyncScheduler } from 'rxjs';
+import type { Subscription } from 'rxjs';
 import { ArrayQueue } from '../../collections/array-queue.js';
-import { type CancelTimer, timersOf } from '../../crew/timers.js';
 import { soon } from '../../link/inline/simulated-channel.js';
+import { rxjsClock } from '../../runtime/clocks.js';
 
 /** One direction of a connection. As with TCP, no message overtakes another. */
 export class DelayLine {
   private readonly underWay = new ArrayQueue<{ readonly arrive: () => void; readonly due: number }>();
-  private timer: CancelTimer | undefined;
+  private timer: Subscription | undefined;
   private isCut = false;
 
   send(arrive: () => void, ms: number): void {
     if (this.isCut) return;
-    if (this.timer) this.underWay.push({ arrive, due: asyncScheduler.now() + ms });
-    else if (ms > 0) this.timer = timersOf(asyncScheduler)(() => this.release(arrive), ms);
+    if (this.timer) this.underWay.push({ arrive, due: rxjsClock.now() + ms });
+    else if (ms > 0) this.timer = rxjsClock.schedule(() => this.release(arrive), ms);
     else soon(() => this.isCut || arrive());
   }
 
   /** Loses what is under way, and all that follows. */
   cut(): void {
     this.isCut = true;
-    this.timer?.();
+    this.timer?.unsubscribe();
     this.underWay.clear();
   }
 
@@ -28,7 +28,7 @@ export class DelayLine {
     this.send(first, 0);
     while (!this.timer && this.underWay.size > 0) {
       const { arrive, due } = this.underWay.take();
-      this.send(arrive, due - asyncScheduler.now());
+      this.send(arrive, due - rxjsClock.now());
     }
   }
 }

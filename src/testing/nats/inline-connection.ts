@@ -1,7 +1,7 @@
-import { asyncScheduler, Subscription } from 'rxjs';
+import { Subscription } from 'rxjs';
 import type { Broker, BrokerClient, BrokerStream, Reply } from '../../contract/broker.js';
-import { timersOf } from '../../crew/timers.js';
 import { soon } from '../../link/inline/simulated-channel.js';
+import { rxjsClock } from '../../runtime/clocks.js';
 import { DelayLine } from './delay-line.js';
 import type { Conditions, InlineMessage } from './inline-nats-options.js';
 import { type Answer, fault, type StreamStore } from './stream-store.js';
@@ -87,11 +87,11 @@ export class InlineConnection implements Broker {
 
   /** Loses what is under way, and connects again after `ms`, or when a longer outage is over. */
   cutOff(ms: number): void {
-    const until = asyncScheduler.now() + ms;
+    const until = rxjsClock.now() + ms;
     if (!this.server.connections.has(this) || (this.outage && this.outage.until >= until)) return;
     this.socket?.['to-server'].cut();
     this.hangUp();
-    this.outage = { until, timer: asyncScheduler.schedule(() => this.connect(), ms) };
+    this.outage = { until, timer: rxjsClock.schedule(() => this.connect(), ms) };
   }
 
   /** Ends the connection without a word to anybody else. What was sent before still arrives. */
@@ -159,7 +159,7 @@ export class InlineConnection implements Broker {
     };
     // As on a real connection, a request does not fail because the line is slow.
     const check = (): void => (isUnderWay && socket === this.socket ? wait() : settle(fault('unavailable', 'timeout')));
-    const wait = (): void => open.add(timersOf(asyncScheduler)(check, REQUEST_MS));
+    const wait = (): void => open.add(rxjsClock.schedule(check, REQUEST_MS));
     this.requests.add(open);
     if (!socket) return soon(() => settle(fault('unavailable', 'not connected')));
     wait();
@@ -186,7 +186,7 @@ export class InlineConnection implements Broker {
       const forward = (sequence: number, bytes: Uint8Array): void => {
         if (hasGap || this.send('from-server', () => arrive(sequence, bytes))) return;
         hasGap = true;
-        reading.add(asyncScheduler.schedule(start, GAP_MS));
+        reading.add(rxjsClock.schedule(start, GAP_MS));
       };
       reading.add(this.server.store.read(name, next, forward));
     };

@@ -1,7 +1,7 @@
-import { asyncScheduler } from 'rxjs';
 import type { BrokerClient, Connector } from '../../contract/broker.js';
 import { RearguardError } from '../../errors/error-classes.js';
 import { nonNegativeMs, refusal } from '../../options/option-rules.js';
+import { rxjsClock } from '../../runtime/clocks.js';
 import { InlineConnection, type InlineServer } from './inline-connection.js';
 import { conditionsOf, type InlineNatsOptions } from './inline-nats-options.js';
 import { StreamStore } from './stream-store.js';
@@ -75,12 +75,12 @@ export function inlineNats(options?: InlineNatsOptions): InlineNats {
   let downUntil = Number.NEGATIVE_INFINITY;
   return {
     connector: {
-      clock: asyncScheduler,
+      clock: rxjsClock,
       uniqueId: () => `inline${++ids}`,
-      timeOfDay: () => asyncScheduler.now(),
+      timeOfDay: () => rxjsClock.now(),
       connect(client) {
         const connection = new InlineConnection(server, client);
-        const downMs = downUntil - asyncScheduler.now();
+        const downMs = downUntil - rxjsClock.now();
         if (downMs > 0) connection.cutOff(downMs);
         return (done) => connection.close(done);
       },
@@ -102,7 +102,7 @@ export function inlineNats(options?: InlineNatsOptions): InlineNats {
       throw refusal('index', index, `that of a running controller (there are ${controllers.length})`);
     },
     restart(ms = 0) {
-      downUntil = Math.max(downUntil, asyncScheduler.now() + nonNegativeMs(ms, 'ms'));
+      downUntil = Math.max(downUntil, rxjsClock.now() + nonNegativeMs(ms, 'ms'));
       for (const connection of server.connections) connection.cutOff(ms);
     },
     deleteStreams: () => store.clear(),
