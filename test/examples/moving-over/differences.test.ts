@@ -88,6 +88,8 @@ describe('a task ends its worker', () => {
     closing(fixed, (pool) => {
       // The promise of destroy() sometimes stays open although the threads have ended.
       const threads = pool.workerNodes.map(({ worker }) => worker);
+      // If the worker that replaces the lost one reports in after it was ended, poolifier throws in a listener.
+      for (const { messageChannel } of pool.workerNodes) messageChannel?.port1.removeAllListeners('message').close();
       void pool.destroy();
       return Promise.all(threads.map((thread) => thread.terminate()));
     });
