@@ -66,8 +66,15 @@ export class AffinityIndex {
    *
    * @param next - the task whose turn it is. Others may overtake it, for `patience` ms.
    * @param fits - whether there is room for the result of a task
+   * @param returned - the task whose turn it is once running tasks have taken the last room
    */
-  choose(next: Entry, free: readonly WorkerId[], now: number, fits: (entry: Entry) => boolean): Choice | number {
+  choose(
+    next: Entry,
+    free: readonly WorkerId[],
+    now: number,
+    fits: (entry: Entry) => boolean,
+    returned: Entry | undefined,
+  ): Choice | number {
     next.passedAt ??= now;
     if (next.passedAt + this.patience <= now) return this.place(next, free);
     this.followOwners();
@@ -80,7 +87,7 @@ export class AffinityIndex {
       const entry = warm && warm.task.priority >= (own ?? warm).task.priority ? warm : own;
       if (entry) return [entry, worker];
     }
-    let oldest = next;
+    let oldest = returned && fits(returned) && returned.task.queuedAt < next.task.queuedAt ? returned : next;
     for (const groups of this.byOwner.values()) {
       const entry = candidate(groups.peek());
       if (entry && entry.task.queuedAt < oldest.task.queuedAt) oldest = entry;

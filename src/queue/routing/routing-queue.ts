@@ -127,7 +127,9 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
     const next = this.next(fresh) as Entry;
     const fits = (entry: Entry): boolean => !entry.task.suspect && this.cost(entry) <= fresh;
     const mayWait = !inTurn && !next.holdsKey;
-    const choice = mayWait ? index.choose(next, free, this.router.moment.at, fits) : index.place(next, free);
+    const choice = mayWait
+      ? index.choose(next, free, this.router.moment.at, fits, this.next(0))
+      : index.place(next, free);
     if (typeof choice === 'number') {
       this.passesUntil = choice;
       return undefined;
