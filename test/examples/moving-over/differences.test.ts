@@ -7,6 +7,7 @@ import PQueue from 'p-queue';
 import { Piscina } from 'piscina';
 import { FixedThreadPool } from 'poolifier';
 import { type OpenPoolOptions, openPool, type Pool, QueueFullError, TaskError } from 'rearguard';
+import { lastValueFrom } from 'rxjs';
 import { Tinypool } from 'tinypool';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import workerpool from 'workerpool';
@@ -56,6 +57,14 @@ describe('a task ends its worker', () => {
     expect(await rearguard().run(task())).toBe('done again');
   });
 
+  test('rearguard lets the next call wait for the new worker', async () => {
+    const pool = rearguard();
+    await expect(lastValueFrom(pool.solve([task()], { maxAttempts: 1 }))).rejects.toMatchObject({
+      name: 'WorkerLostError',
+    });
+    expect(await pool.run({ do: 'thread' })).toBeTypeOf('number');
+  });
+
   test('piscina and workerpool reject the call', async () => {
     await expect(piscina().run(task())).rejects.toThrow('worker exited with code: 7');
     await expect(workerpoolOf().exec('deed', [task()])).rejects.toThrow('terminated Unexpectedly');
@@ -79,7 +88,7 @@ describe('a task ends its worker', () => {
     expect(await isOpenAfter(exit, tiny.run(task()))).toBe(true);
   });
 
-  test('poolifier never settles the call', async () => {
+  test('poolifier never settles the call, and rejects the next one until the worker is replaced', async () => {
     let exited = (): void => undefined;
     const poolifierExit = new Promise<void>((resolve) => {
       exited = resolve;
@@ -88,12 +97,16 @@ describe('a task ends its worker', () => {
     closing(fixed, (pool) => {
       // The promise of destroy() sometimes stays open although the threads have ended.
       const threads = pool.workerNodes.map(({ worker }) => worker);
-      // If the worker that replaces the lost one reports in after it was ended, poolifier throws in a listener.
-      for (const { messageChannel } of pool.workerNodes) messageChannel?.port1.removeAllListeners('message').close();
       void pool.destroy();
       return Promise.all(threads.map((thread) => thread.terminate()));
     });
+    // No worker ends in this test before the pool has heard from it.
+    const first = await fixed.execute({ do: 'thread' });
+    const next = poolifierExit.then(() => fixed.execute({ do: 'thread' })).catch((error: unknown) => error);
     expect(await isOpenAfter(poolifierExit, fixed.execute(task()))).toBe(true);
+    expect(await next).toMatchObject({ message: expect.stringContaining('Worker node key chosen by') });
+    await expect.poll(() => fixed.info.ready, { timeout: 60_000 }).toBe(true);
+    expect(await fixed.execute({ do: 'thread' })).not.toBe(first);
   });
 
   test('threads.js never settles the call', async () => {
