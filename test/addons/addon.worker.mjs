@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -5,7 +6,7 @@ import { exposeSolver } from '../../dist/node/worker.js';
 
 const temporaryFolder = () => mkdtempSync(join(tmpdir(), 'addon-'));
 
-/** For each add-on, a call that takes seconds. */
+/** For each add-on, a call that takes seconds: it must still run when its worker is given up, after half a second. */
 const CALLS = {
   bcrypt: async () => {
     const { default: bcrypt } = await import('bcrypt');
@@ -18,7 +19,10 @@ const CALLS = {
   },
   snappy: async () => {
     const { compress } = await import('snappy');
-    return () => compress(Buffer.alloc(1_600_000_000));
+    // Random text of eight letters has many short matches. Snappy takes ten times as long for it as for zeros.
+    const letters = randomBytes(1_000_000).map((byte) => 97 + (byte % 8));
+    const text = Buffer.alloc(600_000_000, letters);
+    return () => compress(text);
   },
   '@duckdb/node-api': async () => {
     const { DuckDBInstance } = await import('@duckdb/node-api');
@@ -41,8 +45,10 @@ const CALLS = {
     const { ClassicLevel } = await import('classic-level');
     const database = new ClassicLevel(temporaryFolder());
     await database.open();
-    const value = 'x'.repeat(1_000_000);
-    return () => database.batch(Array.from({ length: 300 }, (_, key) => ({ type: 'put', key: `${key}`, value })));
+    // To sort many keys takes long on any disk.
+    const batch = database.batch();
+    for (let count = 0; count < 1_500_000; count++) batch.put(`${Math.random()}`, '');
+    return () => batch.write();
   },
   koffi: async () => {
     const { default: koffi } = await import('koffi');
