@@ -58,6 +58,33 @@ describe('the next controller of a run', () => {
       expect([first.results, await resultsOf(fleet.run(tasks, options))]).toEqual([[], ['1 slow', '2 quick']]);
       expect(fleet.executions).toHaveLength(2);
     }));
+
+  it('finds a value of a generator that was stored after its end', ({ onTestFinished }) =>
+    withFleet(async (fleet) => {
+      // A server that has just restarted refuses a packet, and takes the next ones before the host sends it again.
+      const { append } = StreamStore.prototype;
+      const spy = vi.spyOn(StreamStore.prototype, 'append');
+      onTestFinished(() => spy.mockRestore());
+      let refused = 0;
+      spy.mockImplementation(function (this: StreamStore, name, bytes, after) {
+        const isRefused = Buffer.from(bytes).includes('several#1') && refused++ === 0;
+        return isRefused ? fault('unavailable', 'not ready') : append.call(this, name, bytes, after);
+      });
+      const tasks = [
+        { name: 'slow', ms: 5_000, key: 0 },
+        { name: 'several', ms: 5, values: 3, key: 1 },
+        { name: 'behind', key: 1 },
+      ];
+      const options = { ordered: true, key: ({ key }: Chore) => key } as const;
+      fleet.host({ size: 2 });
+      const first = fleet.run(tasks, options);
+      await pass(1_000);
+      first.kill();
+      const results = await resultsOf(fleet.run(tasks, options));
+      expect(results).toEqual(['slow', 'several#0', 'several#1', 'several#2', 'behind']);
+      expect(fleet.executions.map(({ chore }) => chore.name)).toEqual(['slow', 'several', 'behind']);
+      expect(refused).toBe(2);
+    }));
 });
 
 it('deletes old checkpoints when their stream is full, if that has failed before', ({ onTestFinished }) =>

@@ -6,7 +6,7 @@ import { WorkerLostError } from '../../errors/error-classes.js';
 import { decodeFailure, encodeFailure } from '../../journal/failure-codec.js';
 import { retryAfter } from '../../pool/retry-policy.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
-import type { EncodedError, OutcomesFrame } from '../../wire/worker-frames.js';
+import type { EncodedError, OutcomesFrame, PartsFrame } from '../../wire/worker-frames.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import { type About, type Answer, itemAt, type TaskName } from '../protocol/messages.js';
 import type { Pin, Pins } from './pins.js';
@@ -48,16 +48,16 @@ export class InheritedAnswers {
     const { ledger } = this;
     for (let at = 0; at < about.count; at++) {
       const name = itemAt(about.names, at);
-      if (!ledger.isOpen(name) || !isWanted(name) || this.found.get(name)?.outcome) continue;
+      if (!ledger.isOpen(name) || !isWanted(name)) continue;
+      // A packet that the server refused at first is stored behind later ones. So parts may follow their outcome.
+      if (answer.type === 'frame' && answer.frame.type === 'parts') this.addParts(name, answer.frame, about);
+      if (this.found.get(name)?.outcome) continue;
       if (typeof name === 'number') ledger.pulled = Math.max(ledger.pulled, name + 1);
       noteBegun(ledger, answer, about, at);
       if (answer.type === 'timed-out') this.entry(name).failures.set(about.attempts?.[at] ?? 1, answer.timeout);
       if (answer.type !== 'frame') continue;
       const { frame } = answer;
       if (frame.type === 'outcomes' && !frame.isFailedWindow) this.addOutcome(name, frame, about, at);
-      if (frame.type !== 'parts') continue;
-      const { parts } = this.entry(name);
-      for (const [i, value] of frame.runs[0]?.[2].entries() ?? []) parts.set((about.results?.[0] ?? 0) + i, value);
     }
   }
 
@@ -117,6 +117,14 @@ export class InheritedAnswers {
       { reason, exitCode: undefined },
     );
     return [...history, { attempt, error, workerId: 0, ranMs: 0 }];
+  }
+
+  /** Once a task has its outcome, parts only fill gaps. */
+  private addParts(name: TaskName, frame: PartsFrame, about: About): void {
+    const { parts, outcome } = this.entry(name);
+    const first = about.results?.[0] ?? 0;
+    for (const [at, value] of frame.runs[0]?.[2].entries() ?? [])
+      if (!outcome || !parts.has(first + at)) parts.set(first + at, value);
   }
 
   private addOutcome(name: TaskName, frame: OutcomesFrame, about: About, at: number): void {
