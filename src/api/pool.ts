@@ -250,7 +250,7 @@ export class Pool<T, R> implements AsyncDisposable {
   run(task: T, options?: TaskOptions<T>): Promise<R> {
     return new Promise<R>((resolve, reject) => {
       const checked = options === undefined ? NO_OPTIONS : this.check(options);
-      const { solver, signal, transfer = [], timeout, retry, delay, on, onProgress } = checked;
+      const { solver, signal, transfer, timeout, retry, delay, on, onProgress } = checked;
       const inContext = (retry ?? onProgress) && captureContext();
       this.core.call(task, {
         delay,

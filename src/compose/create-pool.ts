@@ -1,5 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
-import { background, captureContext, channels, createSpinWait, snapshotTask, toTable, warn } from '#platform';
+import { background, captureContext, channels, warn } from '#platform';
 import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { StartTimer } from '../crew/timers.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
@@ -60,9 +60,10 @@ export function assemblePool(
   const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
   const patience = { startTimeout, stopTimeout, checkClones, eventLoop };
   const later = (work: () => void): void => void clock.schedule(work);
+  const remote = open ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine';
   const capacity = capacityOf(options);
   const config = { window: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later };
-  return new PoolEngine({ ...config, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
+  return new PoolEngine({ ...config, remote, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
     const membership = new PoolMembership();
     const crew = crewOf(core);
     const dispatcher = new Dispatcher({
@@ -72,14 +73,11 @@ export function assemblePool(
       clock,
       fair: clock === wallClock ? fairClock : undefined,
       watch,
-      toTable: open ? open.toTable : toTable,
+      canMove: remote === undefined,
       isRemote: !open,
       hasLabels: !open,
       send: (worker, frame, transfer) => crew.send(worker, frame, transfer),
       revokeUnstarted: (worker, count) => crew.revokeUnstarted(worker, count),
-      spinWait: clock === wallClock ? createSpinWait() : undefined,
-      snapshotTask,
-      poll: (worker) => crew.poll?.(worker),
       running: (worker) => crew.running?.(worker),
       terminateWorker: (worker, what) => crew.terminateWorker?.(worker, what),
       setWantedWorkers: (workers) => crew.setWantedWorkers?.(workers),

@@ -67,7 +67,7 @@ export function streamFrom<T, R>(
   const id = options.journal ? undefined : options.id;
   const routing = (perKey ?? affinity ?? id) && routingOf(options);
   const queue = { ranked: priority !== undefined, keyed: key !== undefined, ordered, routing };
-  const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf });
+  const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf, transferTask });
   const stream = { scheduler, open, options } as unknown as KeptStream;
   const begin = (options.journal as StreamJournal | undefined)?.follow(stream);
   return ({ inContext, isMission, ended, ...consumer }) => {
@@ -89,7 +89,6 @@ export function streamFrom<T, R>(
       // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
       rerun: consumer.wanted === 'outcomes' || id ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),
-      transferTask: transferTask as FeedRequest['transferTask'],
       signal,
       isMission,
       sink(events) {

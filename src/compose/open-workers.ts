@@ -1,6 +1,6 @@
 import type { SchedulerLike } from 'rxjs';
 import { inlineLinks } from '#inline';
-import { carriers, lingeringThreads, openLogs, toTable, warnOnce } from '#platform';
+import { carriers, lingeringThreads, openLogs, warnOnce } from '#platform';
 import type { OpenLink } from '../link/link.js';
 import { threadLinks } from '../link/thread/thread-link.js';
 import { windowLinks } from '../link/window-link.js';
@@ -22,10 +22,11 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
 }
 
 function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
-  const { concurrency, setupData, startTimeout, recycle, checkClones } = options;
+  const { concurrency, startTimeout, recycle, checkClones } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
-  const linkConfig = { concurrency, setupData, reportsMemory, checkClones };
-  cloneOption('setupData', setupData, checkClones);
+  const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
+  const setupData = cloneOption('setupData', options.setupData, rules);
+  const linkConfig = { concurrency, setupData, reportsMemory, ...rules };
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
     const { faults, links = inlineLinks } = worker;
@@ -43,7 +44,7 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
     openCarrier: carriers?.(worker, options),
     logs: options.logs,
   });
-  return Object.assign(open, { lingering, logs, toTable: options.isolation === 'process' ? undefined : toTable });
+  return Object.assign(open, { lingering, logs });
 }
 
 const INLINE_WARNING =

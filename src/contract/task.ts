@@ -1,4 +1,5 @@
 import type { FailedAttempt } from './outcome.js';
+import type { TransferList } from './transfer-list.js';
 
 /** Id of a worker, never reused during the life of a pool. */
 export type WorkerId = number;
@@ -30,6 +31,8 @@ export interface Marks extends KeyAndPriority {
   readonly group?: unknown;
   /** What `timeout` returns, if it is a function. */
   readonly timeout?: number | undefined;
+  /** What `transferTask` returns. */
+  readonly transfer?: TransferList | undefined;
 }
 
 /** Progress of a task that gives several results. */
@@ -56,6 +59,8 @@ export interface Task extends KeyAndPriority {
   readonly value: unknown;
   /** Maximum running time of one attempt in ms; `undefined`: no limit. */
   readonly timeout: number | undefined;
+  /** What is moved with it, so that it can be sent only once; `undefined` if all is copied. */
+  readonly moved: TransferList | undefined;
   /** When the task was pulled or enqueued, or its delay was over, in ms of the pool's clock. */
   queuedAt: number;
   /** When the current attempt was handed to a worker, in ms of the pool's clock. */

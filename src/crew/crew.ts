@@ -10,7 +10,7 @@ import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../wire/wo
 import type { CrewSize } from './crew-size.js';
 import { forcedLoss } from './restart-policy.js';
 import { SlotManager } from './slot-manager.js';
-import { type StartTimer, timersOf } from './timers.js';
+import { type CancelTimer, type StartTimer, timersOf } from './timers.js';
 import { WorkerLifecycle } from './worker-lifecycle.js';
 import {
   clearServiceTimers,
@@ -20,6 +20,9 @@ import {
   type SupervisedWorker,
   type WorkerSlot,
 } from './worker-slot.js';
+
+/** Time between two looks for answers that wait in a worker behind a long task. They are found at the second. */
+const COLLECT_MS = 10;
 
 /** Configuration of a crew. */
 export interface CrewConfig {
@@ -79,6 +82,7 @@ export class Crew {
   /** The loss after which a slot was last given up. */
   private lastLoss: Loss | undefined;
   private hasReportedNoWorkers = false;
+  private collectTimer: CancelTimer | undefined;
   private readonly config: CrewConfig;
   private readonly events: CrewEvents;
   private readonly slotManager: SlotManager;
@@ -140,6 +144,7 @@ export class Crew {
     worker.link.send(frame, transfer);
     if (frame.type !== 'tasks') return;
     worker.inHand += frame.values.length;
+    if (worker.link.collect) this.collectLater();
     this.lifecycle.report(worker);
     this.slotManager.loadChanged(worker);
   }
@@ -152,11 +157,6 @@ export class Crew {
     const candidates = [...this.workers.values()].filter((worker) => id === undefined || worker.id === id);
     const [busiest] = candidates.sort((a, b) => b.inHand - a.inHand);
     return busiest && (busiest.link.profile?.(ms) ?? Promise.resolve(undefined));
-  }
-
-  /** See `Link.poll`. */
-  poll(id: WorkerId): void {
-    this.workers.get(id)?.link.poll?.();
   }
 
   /** Returns the leases that a worker has begun and not ended, or undefined if they are unknown. */
@@ -221,6 +221,17 @@ export class Crew {
     if (keepsProcessAlive === this.keepsProcessAlive) return;
     this.keepsProcessAlive = keepsProcessAlive;
     for (const { link } of this.workers.values()) link.keepProcessAlive(keepsProcessAlive);
+  }
+
+  private collectLater(): void {
+    this.collectTimer ??= this.config.background?.(() => {
+      this.collectTimer = undefined;
+      for (const { link, inHand } of this.workers.values()) {
+        if (inHand === 0) continue;
+        this.collectLater();
+        link.collect?.();
+      }
+    }, COLLECT_MS);
   }
 
   private open(slot: WorkerSlot, as: 'worker' | 'replacement'): void {
@@ -318,5 +329,8 @@ export class Crew {
     clearServiceTimers(worker);
     worker.stopTimer?.();
     worker.stopTimer = undefined;
+    if (this.workers.size > 0) return;
+    this.collectTimer?.();
+    this.collectTimer = undefined;
   }
 }

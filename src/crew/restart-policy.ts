@@ -25,7 +25,7 @@ export function replacement(failures: number): Replacement {
  * @param inHand - number of its unanswered tasks; used only if it is unknown which tasks were running
  */
 export function isOwnFault(loss: Loss, running: readonly RunningLease[] | undefined, inHand: number): boolean {
-  if (loss.forced || loss.wasSendingAnswers) return false;
+  if (loss.forced) return false;
   return loss.atStart || (running ? running.length : inHand) === 0;
 }
 

@@ -5,7 +5,6 @@ import { encodeError } from '../wire/decode-registered-error.js';
 import { estimateBytes } from '../wire/estimate-bytes.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
 import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../wire/worker-frames.js';
-import { CallCoalescer, type CallCoalescerConfig } from './call-coalescer.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
@@ -21,11 +20,9 @@ import { RetryTimers } from './retry-timers.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
 import { TimeoutMonitor, type TimeoutMonitorConfig } from './timeout-monitor.js';
 
-export interface DispatcherConfig extends PlanConfig, CallCoalescerConfig, TimeoutMonitorConfig, TaskSenderConfig {
+export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, TaskSenderConfig {
   /** Takes back up to `count` unstarted tasks; see `Crew.revokeUnstarted`. */
   revokeUnstarted(worker: WorkerId, count: number): LeaseId[] | undefined;
-  /** Copies a task cheaply, if that can be done. */
-  snapshotTask?(task: object): object | undefined;
   /** Reports how many workers the current tasks could use. */
   setWantedWorkers(workers: number): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
@@ -40,7 +37,6 @@ export class Dispatcher {
   private readonly feeds = new IdMap<FeedPorts>();
   private events: PlanEvent[] = [];
   private busy = false;
-  private readonly calls: CallCoalescer;
   private current: PlanState;
   private readonly config: DispatcherConfig;
   readonly timeouts: TimeoutMonitor;
@@ -56,7 +52,6 @@ export class Dispatcher {
     this.config = config;
     this.current = newPlanState(config);
     this.timeouts = new TimeoutMonitor(config, this);
-    this.calls = new CallCoalescer(() => this.flush(), config);
     this.sender = new TaskSender(config, this.timeouts, this);
     this.retries = new RetryTimers(config.clock, (tasks) => this.apply({ type: 'retries-due', tasks }));
     this.wakeUp = new DeadlineTimer(config.clock, () => void this.apply({ type: 'woken' }));
@@ -149,22 +144,6 @@ export class Dispatcher {
     this.apply({ type: 'pulled', feed, values, marks, taskBytes, revoked, at: this.now() });
   }
 
-  /** Queues a `run()` call. It may wait for those that follow at once: see `CallCoalescer`. */
-  called(event: PlanEvent & { type: 'pulled'; values: [unknown] }): void {
-    const feed = this.current.feeds.get(event.feed);
-    // Calls in one message go to one worker. If the first turns out to be long, the others must be taken back.
-    const isRevocable = !event.moves && this.config.canSeeRunning && this.config.isolation !== 'process';
-    if (!feed || !isRevocable || !this.calls.holds(feed, event.at)) return this.apply(event);
-    const [task] = event.values;
-    if (typeof task === 'object' && task !== null) {
-      const copy = this.config.snapshotTask?.(task);
-      // With a free worker the task would be cloned now, and its caller may change it afterwards.
-      if (!copy && this.current.totals.free > 0) return this.apply(event);
-      event.values[0] = copy ?? task;
-    }
-    this.events.push(event);
-  }
-
   /** Returns true if the task of a cancelled call goes on, because its duplicates wait for it: see `Duplicates.spare`. */
   spares(feed: FeedId, index: number, reason: unknown): boolean {
     const { feeds, router } = this.current;
@@ -181,7 +160,6 @@ export class Dispatcher {
     if (frame.isFailedWindow)
       this.apply({ type: 'window-failed', worker, first: frame.leases as LeaseId, ranMs: frame.ranMs });
     else if (ledger) this.apply(decodeAnswer(ledger, frame, this.rules, this.now()));
-    this.calls.gatherAnswers();
   }
 
   /** Delivers partial results. They do not settle their tasks. */
@@ -209,10 +187,7 @@ export class Dispatcher {
   }
 
   private get mayNeedWakeUp(): boolean {
-    const { wakeAt, rateWindow, windows, router } = this.current;
-    // Their timers may be long, and would keep the process of an idle pool alive.
-    const mayBeLong = rateWindow ?? windows ?? router;
-    return wakeAt !== undefined || this.hasLeases || (this.calls.areSteady && !mayBeLong && !this.isQuiet);
+    return this.current.wakeAt !== undefined || this.hasLeases;
   }
 
   private now(): number {
@@ -257,7 +232,6 @@ export class Dispatcher {
         return this.feeds.get(command.feed)?.enqueued?.(command.parent, command.tasks);
       case 'deliver': {
         const { feed, worker, tasks, values, times } = command;
-        this.calls.answered(this.current.feeds.get(feed), tasks.length, this.current.now);
         return this.consumed(feed, this.feeds.get(feed)?.deliver(worker, tasks, values, times));
       }
       case 'parts': {

@@ -1,7 +1,6 @@
 import type { Source } from '../contract/source.js';
 import type { KeyAndPriority, Task } from '../contract/task.js';
-import type { TransferList } from '../contract/transfer-list.js';
-import type { InContext, ResultSink } from '../results/result-sink.js';
+import type { ResultSink } from '../results/result-sink.js';
 import type { FeedCounters } from './plan/model/plan-state.js';
 
 /** Connects a feed to the source of its tasks and the receiver of its outcomes. */
@@ -9,11 +8,6 @@ export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over'> {
   readonly source: Source;
   /** Name of the solver of its tasks, if the workers have named solvers. */
   readonly solver?: string | undefined;
-  readonly transferTask: ((task: Task) => TransferList) | undefined;
-  /**
-   * Runs `transferTask` in the right async context, once for all tasks of a message. If absent, any context will do.
-   */
-  readonly inContext?: InContext | undefined;
   /**
    * Returns what the options `key` and `priority` say about each task; undefined if neither is set. May throw: the feed
    * then fails.

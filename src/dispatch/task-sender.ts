@@ -1,15 +1,15 @@
 import type { SchedulerLike } from 'rxjs';
 import type { LeaseId, Task, WorkerId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
-import { cloneError, refuseLoss } from '../wire/clone-error.js';
+import { cloneError, lossError } from '../wire/clone-error.js';
+import { encodeError } from '../wire/encode-error.js';
 import { estimateBytes } from '../wire/estimate-bytes.js';
-import type { ToTable } from '../wire/record-table.js';
+import { findCloneLoss } from '../wire/find-clone-loss.js';
 import type { DownFrame, TasksFrame } from '../wire/worker-frames.js';
 import type { FeedPorts } from './feed-ports.js';
 import type { ObserverHub } from './observer-hub.js';
 import type { Command, PlanEvent } from './plan/model/events-and-commands.js';
-import { taskOf } from './plan/model/leases.js';
-import type { PlanState, WorkerLedger } from './plan/model/plan-state.js';
+import type { PlanState } from './plan/model/plan-state.js';
 import { confirmSent } from './plan/model/rate-limiter.js';
 import { recordSendTime } from './plan/model/task-cost.js';
 import { taskError } from './task-errors.js';
@@ -19,10 +19,8 @@ export interface TaskSenderConfig {
   readonly clock: SchedulerLike;
   /** Checks task values for data that a structured clone would silently change. */
   readonly checkClones?: boolean;
-  /** Undefined if records cannot travel as tables. */
-  readonly toTable?: ToTable | undefined;
-  /** Default: threads. */
-  readonly isolation?: 'thread' | 'process' | undefined;
+  /** The workers are on other machines. Other links check the clones themselves. */
+  readonly isRemote?: boolean;
   /** Sends a frame to a worker. Throws if a value cannot be cloned. */
   send(worker: WorkerId, frame: DownFrame, transfer: TransferList | undefined): void;
   /** Observers of the pool. Default: none. */
@@ -37,6 +35,7 @@ interface SendTarget {
 
 /** Sends batches of tasks to workers. A task that cannot be cloned fails alone. */
 export class TaskSender {
+  private readonly refused = new WeakSet<Task>();
   private readonly config: TaskSenderConfig;
   private readonly timeouts: TimeoutMonitor;
   private readonly ledger: SendTarget;
@@ -54,24 +53,15 @@ export class TaskSender {
     const now = clock.now();
     const timeout = markLeased(tasks, now);
     if (timeout !== undefined) this.timeouts.arm(now + timeout);
-    // A time limit counts from the exact start of a task, so the worker must time each task on its own.
-    // A process records tiny tasks in groups, unless they are timed. A task that may not run again must be recorded by itself.
-    const timed =
-      timeout !== undefined ||
-      ports?.timed ||
-      watch?.wantsTimes ||
-      (config.isolation === 'process' && ledger.state.feeds.get(feed)?.maxAttempts === 1);
+    const timed = timeout !== undefined || ports?.timed || watch?.wantsTimes || false;
     const frame = tasksFrame(first, tasks, timed, credit, watch?.carried(tasks));
     if (ports?.solver !== undefined) frame.solver = ports.solver;
-    let transfer: TransferList | undefined;
     try {
-      transfer = ports && transferListOf(tasks, ports);
-      if (!transfer?.length) frame.table = config.toTable?.(frame.values);
-      if (config.checkClones && !frame.table) refuseCloneLoss(frame.values, transfer);
-      config.send(worker, frame, transfer);
+      if (config.checkClones && config.isRemote) refuseCloneLoss(frame.values);
+      // A task that moves something travels alone.
+      config.send(worker, frame, (tasks[0] as Task).moved);
     } catch (error) {
-      const holder = ledger.state.workers.get(worker);
-      if (tasks.length === 1) ledger.apply(unsentAnswer(holder, worker, first, error, transfer, clock.now()));
+      if (tasks.length === 1) this.refuse(worker, frame, tasks[0] as Task, error);
       else if (ledger.state.windows) ledger.apply({ type: 'window-failed', worker, first });
       // One of the tasks cannot be cloned. Send each one alone, so that only that task fails.
       else for (const [i, task] of tasks.entries()) this.send({ ...command, first: first + i, tasks: [task] }, ports);
@@ -81,6 +71,26 @@ export class TaskSender {
     recordSendTime(state, state.feeds.get(feed), copyingMs(sentAt - now, tasks), tasks.length);
     if (state.rateWindow) confirmSent(state.rateWindow, sentAt);
     if (state.router) state.router.moment.at = sentAt;
+  }
+
+  /** Whether a task could not be sent. It gets no retry, because sending it would fail again. */
+  hasRefused(task: Task): boolean {
+    return this.refused.has(task);
+  }
+
+  /** Fails a task that cannot be sent, but not before the tasks that it would have waited for. */
+  private refuse(worker: WorkerId, frame: TasksFrame, task: Task, thrown: unknown): void {
+    const { state } = this.ledger;
+    const cause = cloneError('task', task.value, thrown);
+    const { openLeases = [], firstOpenLease = 0 } = state.workers.get(worker) ?? {};
+    const ahead = openLeases.slice(0, frame.first - firstOpenLease).filter(Boolean).length;
+    if (ahead >= state.concurrency && !state.windows) {
+      this.refused.add(task);
+      return this.config.send(worker, { ...frame, values: [undefined], refusal: encodeError(cause) }, undefined);
+    }
+    const failures = [{ position: 0, error: taskError(task, cause), retryAfterMs: undefined }];
+    const rest = { children: undefined, ranMs: 0, times: undefined, unsent: true, at: this.config.clock.now() };
+    this.ledger.apply({ type: 'answered', worker, leases: frame.first, values: [undefined], failures, ...rest });
   }
 }
 
@@ -136,38 +146,13 @@ function tasksFrame(
     type: 'tasks',
     first,
     values,
-    table: undefined,
     ids,
     attempts,
     timed,
     credit,
     skips,
-    batch: undefined,
     carried,
   };
-}
-
-/** Collects the objects that are transferred with the tasks. */
-function transferListOf(
-  tasks: readonly Task[],
-  { transferTask, inContext }: Pick<FeedPorts, 'transferTask' | 'inContext'>,
-): TransferList | undefined {
-  if (!transferTask || !inContext) return transferTask && collect(tasks, transferTask);
-  let list: TransferList | undefined;
-  inContext(() => {
-    list = collect(tasks, transferTask);
-  });
-  return list;
-}
-
-/** Does what `flatMap` does, but flattens nothing if all lists are empty, as for most calls. */
-function collect(tasks: readonly Task[], listOf: (task: Task) => TransferList): TransferList {
-  const lists: TransferList[] = [];
-  for (let at = 0; at < tasks.length; at++) {
-    const list = listOf(tasks[at] as Task);
-    if (!Array.isArray(list) || list.length > 0) lists.push(list);
-  }
-  return lists.length === 0 ? lists : lists.flat();
 }
 
 /**
@@ -175,25 +160,6 @@ function collect(tasks: readonly Task[], listOf: (task: Task) => TransferList): 
  *
  * @throws DOMException: `DataCloneError`, about the first of them.
  */
-function refuseCloneLoss(values: readonly unknown[], list: TransferList | undefined): void {
-  for (const value of values) if (typeof value === 'object') refuseLoss('task', value, list);
-}
-
-/**
- * Creates the answer of a task that could not be sent. The task fails as if it had failed in the worker, but without a
- * retry, because sending it would fail again.
- */
-function unsentAnswer(
-  worker: WorkerLedger | undefined,
-  id: WorkerId,
-  lease: LeaseId,
-  thrown: unknown,
-  moved: TransferList | undefined,
-  at: number,
-): PlanEvent & { type: 'answered' } {
-  const task = taskOf(worker, lease);
-  const cause = cloneError('task', task?.value, thrown, moved);
-  const failures = [{ position: 0, error: taskError(task, cause), retryAfterMs: undefined }];
-  const rest = { children: undefined, ranMs: 0, times: undefined, unsent: true };
-  return { type: 'answered', worker: id, leases: lease, values: [undefined], failures, ...rest, at };
+function refuseCloneLoss(values: readonly unknown[]): void {
+  for (const value of values) if (findCloneLoss(value)) throw lossError(value);
 }

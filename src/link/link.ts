@@ -1,7 +1,6 @@
 import type { LeaseId, WorkerId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import type { LingeringThreads, WorkerLogs } from '../runtime/platform-types.js';
-import type { ToTable } from '../wire/record-table.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
 import type { DownFrame, UpFrame } from '../wire/worker-frames.js';
 
@@ -22,8 +21,6 @@ export interface Loss {
   readonly forced: boolean;
   /** A new worker would fail as well, because the pool was given something that is not a worker. */
   readonly isPermanent?: true;
-  /** The worker was sending the answers of several tasks: any of its tasks may be to blame. */
-  readonly wasSendingAnswers?: boolean;
   /** A message to or from the worker could not be read: any of its tasks or results may be the reason. */
   readonly isUnreadable?: true;
 }
@@ -54,11 +51,12 @@ export interface Link {
   keepProcessAlive(keepsProcessAlive: boolean): void;
   /**
    * Takes back up to `count` tasks that the worker has not begun, the last ones first. Returns their leases, or
-   * undefined if the worker has to be asked. In that case a `returned` frame follows, unless the worker is lost.
+   * undefined if the worker has to be asked. In that case a `returned` frame follows, unless the worker is lost. One
+   * may follow in the other case too, with tasks that the worker was just about to begin.
    */
   revokeUnstarted(count: number): LeaseId[] | undefined;
-  /** Reports the next frame now if it has arrived, instead of in a turn of its own. Absent where that cannot be done. */
-  poll?(): void;
+  /** Reports the answers that have waited in the worker since the call before. Absent where none can wait or be seen. */
+  collect?: (() => void) | undefined;
   /** Returns the leases that the worker has begun and not ended, or undefined if they are unknown. */
   running(): readonly RunningLease[] | undefined;
   /**
@@ -73,8 +71,6 @@ export interface OpenLink {
   (id: WorkerId, events: LinkEvents): Link;
   /** The workers that were reported as gone, but still run a native call. */
   readonly lingering?: Omit<LingeringThreads, 'endingOf'> | undefined;
-  /** Undefined if records cannot travel to these workers as tables. */
-  readonly toTable?: ToTable | undefined;
   /** Takes what the workers print. Default: they print as usual. */
   readonly logs?: Omit<WorkerLogs, 'takeOver'> | undefined;
 }

@@ -9,7 +9,6 @@ import type { Link, LinkEvents, OpenLink } from './link.js';
  * @param isOn - for a host, which learns from its first worker whether it has a batch solver
  */
 export function windowLinks(open: OpenLink, isOn: () => boolean = () => true): OpenLink {
-  // Without `toTable`: a table would travel in place of the window.
   const { lingering, logs } = open;
   return Object.assign((id: number, events: LinkEvents) => windowLink(open, id, events, isOn), { lingering, logs });
 }
@@ -40,6 +39,7 @@ function windowLink(open: OpenLink, id: number, events: LinkEvents, isOn: () => 
       sizes.set(frame.first, frame.values.length);
     },
     revokeUnstarted: (count) => link.revokeUnstarted(count)?.flatMap((lease) => (isOn() ? close(lease) : lease)),
+    collect: link.collect && (() => link.collect?.()),
     running: () => link.running(),
     terminate: () => link.terminate(),
     keepProcessAlive: (keeps) => link.keepProcessAlive(keeps),
@@ -49,9 +49,9 @@ function windowLink(open: OpenLink, id: number, events: LinkEvents, isOn: () => 
 
 /** Turns the answer at position `at` into the outcomes of the tasks of its window. They share its running time. */
 function outcomesOfWindow(frame: OutcomesFrame, at: number, leases: LeaseId[]): OutcomesFrame {
-  const { type, memory, idle } = frame;
+  const { type, memory } = frame;
   const ranMs = frame.times?.[at] ?? 0;
-  const shared = { type, leases: leases[0] as LeaseId, ranMs, times: undefined, memory, idle, children: undefined };
+  const shared = { type, leases: leases[0] as LeaseId, ranMs, times: undefined, memory, children: undefined };
   if (frame.failed?.includes(at)) {
     if (leases.length === 1) return { ...shared, values: [frame.values[at]], failed: [0] };
     return { ...shared, values: leases, failed: undefined, isFailedWindow: true };

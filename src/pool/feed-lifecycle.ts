@@ -195,7 +195,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
 
   private startDispatch(source: Source): void {
     const { request, pool, id, sink } = this;
-    const { resultCapacity, maxAttempts, timeout, rerun, transferTask } = request;
+    const { resultCapacity, maxAttempts, timeout, rerun } = request;
     pool.dispatcher.open(
       {
         id,
@@ -212,7 +212,6 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
         ordered: request.queue.ordered,
         hasTimeouts: timeout !== undefined || request.marksTimeouts === true,
         label: request.label,
-        transfersTasks: transferTask !== undefined,
       },
       new OutcomeRelay(this, source, request, sink),
     );

@@ -1,10 +1,9 @@
 import type { FailedAttempt } from '../contract/outcome.js';
 import type { Source } from '../contract/source.js';
 import type { KeyAndPriority, Task, WorkerId } from '../contract/task.js';
-import type { TransferList } from '../contract/transfer-list.js';
 import type { FeedPorts } from '../dispatch/feed-ports.js';
 import type { StreamCounts } from '../errors/error-classes.js';
-import type { InContext, ResultSink } from '../results/result-sink.js';
+import type { ResultSink } from '../results/result-sink.js';
 import type { FeedRequest } from './pool-types.js';
 
 /** The feed, which learns of some outcomes besides the sink. */
@@ -20,21 +19,16 @@ interface Listener {
  */
 export class OutcomeRelay implements FeedPorts {
   readonly source: Source;
-  readonly inContext: InContext | undefined;
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
   readonly timed: boolean;
-  readonly transferTask: ((task: Task) => TransferList) | undefined;
   private readonly request: FeedRequest;
   private readonly sink: ResultSink;
   private readonly feed: Listener;
 
   constructor(feed: Listener, source: Source, request: FeedRequest, sink: ResultSink) {
-    const { transferTask } = request;
     this.source = source;
-    this.inContext = request.inContext;
     this.marks = request.marks;
     this.timed = sink.timed;
-    this.transferTask = transferTask && ((task) => transferTask(task.value));
     this.request = request;
     this.sink = sink;
     this.feed = feed;

@@ -13,6 +13,7 @@ import { cloneOption } from '../options/clone-option.js';
 import { windowMismatch } from '../options/window-option-rules.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
 import { encodeError } from '../wire/decode-registered-error.js';
+import type { CloneRules } from '../wire/value-format.js';
 import { CallLimit } from './call-limit.js';
 import { CallsBySolver } from './calls-by-solver.js';
 import { Feeds, type FeedsConfig } from './feeds.js';
@@ -48,6 +49,8 @@ export interface StageEvents {
 }
 
 export interface CoreConfig extends Pick<FeedsConfig, 'window' | 'queueBytes' | 'capacity' | 'patience' | 'now'> {
+  /** Where the workers are, unless they are in this process. */
+  readonly remote?: CloneRules['remote'];
   readonly concurrency: number;
   /** Maximum number of `run()` calls that wait. */
   readonly maxQueue: number;
@@ -77,7 +80,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   private readonly awaitIdle: (() => void)[] = [];
   private readonly metrics: StatusMetrics;
   private reportedPhase: Phase | undefined;
-  private readonly checkClones: boolean;
+  private readonly cloneRules: CloneRules;
   /** Set once no task can run any more, with the reason. */
   private spawnFailure: Ending;
   /** Set once everything was cancelled, with the reason. */
@@ -87,7 +90,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   constructor(config: CoreConfig, assemble: (events: StageEvents) => PoolStages) {
     this.metrics = new StatusMetrics(config.now, config.concurrency);
-    this.checkClones = config.patience.checkClones ?? false;
+    this.cloneRules = { checkClones: config.patience.checkClones, remote: config.remote };
     this.stages = assemble(this);
     const { membership, calls, crew, dispatcher, queue, termination } = this.stages;
     this.calls = new CallsBySolver((solver, isRouted) => {
@@ -204,7 +207,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   broadcast(message: unknown): void {
     this.stages.dispatcher.flush();
-    this.stages.crew.broadcast(cloneOption('message', message, this.checkClones));
+    this.stages.crew.broadcast(cloneOption('message', message, this.cloneRules));
   }
 
   async profile(ms: number, worker: number | undefined): Promise<string> {

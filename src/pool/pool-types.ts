@@ -7,7 +7,6 @@ import type { Quorum } from '../contract/quorum.js';
 import type { OpenSource } from '../contract/source.js';
 import type { KeyAndPriority, Task } from '../contract/task.js';
 import type { QueueKind } from '../contract/task-queue.js';
-import type { TransferList } from '../contract/transfer-list.js';
 import type { Crew } from '../crew/crew.js';
 import type { CheckedWindow } from '../options/window-option-rules.js';
 import type { Call } from '../results/promise-sink.js';
@@ -26,10 +25,7 @@ export interface FeedRequest {
   /** Name of the solver, if the workers have named solvers. */
   readonly solver?: string | undefined;
   readonly queue: QueueKind;
-  /**
-   * The async context of the consumer. The scheduler is called and released in it, and so is `transferTask`. If absent,
-   * any context will do.
-   */
+  /** The async context of the consumer. The scheduler is called and released in it. If absent, any context will do. */
   readonly inContext?: InContext | undefined;
   /** Returns the `key` and `priority` of each task; undefined if neither option is set. May throw. */
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
@@ -54,7 +50,6 @@ export interface FeedRequest {
    * there is none. May throw.
    */
   retryAfter(task: Task, thrown: unknown): number | undefined;
-  readonly transferTask: ((task: unknown) => TransferList) | undefined;
   readonly signal: AbortSignal | undefined;
   /** The pool exists only for this feed: it shuts down once the scheduler has finished. */
   readonly isMission: boolean;
@@ -69,7 +64,7 @@ export interface PoolCrew
       Crew,
       'isStopping' | 'isEmpty' | 'send' | 'revokeUnstarted' | 'broadcast' | 'profile' | 'stop' | 'terminate'
     >,
-    Partial<Pick<Crew, 'start' | 'poll' | 'running' | 'setWantedWorkers' | 'terminateWorker' | 'keepProcessAlive'>> {
+    Partial<Pick<Crew, 'start' | 'running' | 'setWantedWorkers' | 'terminateWorker' | 'keepProcessAlive'>> {
   /** Number of workers on other machines. */
   readonly size?: number;
   /** Puts hosts in the place of workers. */

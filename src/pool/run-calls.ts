@@ -55,14 +55,13 @@ export class RunCalls {
     const index = this.count++;
     const { signal, timeout, transfer } = call;
     this.sink.expect(index, signal ? this.signals.watch(call, signal, index) : call);
-    const moves = transfer.length > 0;
-    this.dispatcher.called({
+    this.dispatcher.apply({
       type: 'pulled',
       feed: this.feed,
       values: [value],
       marks: call.marks && [call.marks],
       timeout,
-      moves,
+      transfer,
       delay: call.delay,
       cancellable: signal !== undefined || call.progress !== undefined,
       at: this.now(),
@@ -100,13 +99,11 @@ export class RunCalls {
         timeout: undefined,
         rerun: undefined,
         hasTimeouts: true,
-        transfersTasks: false,
       },
       {
         ...this.sink,
         source: NO_SOURCE,
         solver: this.solver,
-        transferTask: (task) => this.sink.transferOf(task.index),
         marks: this.childMarks,
         progress: ({ index }, value) => {
           try {

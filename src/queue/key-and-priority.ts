@@ -1,4 +1,5 @@
 import type { Marks } from '../contract/task.js';
+import type { TransferList } from '../contract/transfer-list.js';
 import { describeValue } from '../errors/describe-value.js';
 import { OptionError } from '../errors/error-classes.js';
 
@@ -12,13 +13,14 @@ export interface MarkOptions<T> {
   readonly affinity?: ((task: T) => unknown) | undefined;
   readonly id?: ((task: T) => string) | undefined;
   readonly timeout?: ((task: T) => number | undefined) | undefined;
+  readonly transferTask?: ((task: T) => TransferList) | undefined;
 }
 
 /**
  * Returns the function that reads the marks of each task; undefined if none of the options is set.
  *
- * That function throws what the options throw, and an OptionError if `priority` returns no finite number or `id`
- * no string.
+ * That function throws what the options throw, and an OptionError if `priority` returns no finite number, `id`
+ * no string or `transferTask` no array.
  */
 export function markTasks<T>({
   key,
@@ -26,14 +28,25 @@ export function markTasks<T>({
   affinity,
   id,
   timeout,
+  transferTask,
 }: MarkOptions<T>): ((tasks: readonly T[]) => Marks[]) | undefined {
-  if (!key && !priority && !affinity && !id && !timeout) return undefined;
+  if (!key && !priority && !affinity && !id && !timeout && !transferTask) return undefined;
   const mark = (task: T): Marks => ({ key: key ? key(task) : NO_KEY, priority: priority ? finite(priority(task)) : 0 });
-  if (!affinity && !id && !timeout) return (tasks) => tasks.map(mark);
+  if (!affinity && !id && !timeout && !transferTask) return (tasks) => tasks.map(mark);
   return (tasks) =>
     tasks.map((task) =>
-      Object.assign(mark(task), { affinity: affinity?.(task), id: id && text(id(task)), timeout: timeout?.(task) }),
+      Object.assign(mark(task), {
+        affinity: affinity?.(task),
+        id: id && text(id(task)),
+        timeout: timeout?.(task),
+        transfer: transferTask && list(transferTask(task)),
+      }),
     );
+}
+
+function list(transfer: TransferList): TransferList {
+  if (Array.isArray(transfer)) return transfer;
+  throw new OptionError('transferTask', transfer, `transferTask must return an array: got ${describeValue(transfer)}`);
 }
 
 function text(id: string): string {

@@ -20,7 +20,7 @@ export interface Call {
   /** Cancels the call when it is aborted. */
   readonly signal: AbortSignal | undefined;
   /** Objects that are transferred to the worker with the task. */
-  readonly transfer: TransferList;
+  readonly transfer: TransferList | undefined;
   /** Milliseconds that an attempt may run. */
   readonly timeout: number | undefined;
   /** Returns the milliseconds until the next attempt, or undefined if there is none. May throw. */
@@ -33,7 +33,6 @@ export interface PromiseSink extends ResultSink {
   expect(index: number, call: Call): void;
   /** Rejects a call whose task goes on. It stays pending, and its options apply, until the task has its outcome. */
   rejectEarly(index: number, reason: unknown): void;
-  transferOf(index: number): TransferList;
   /** Passes a report on to a call. Throws what its listener throws. */
   report(index: number, value: unknown): void;
   /** Asks the retry rule of the call. If the rule throws, the call is rejected with that error. */
@@ -72,7 +71,6 @@ export function promiseSink({ later, told }: CallSinkConfig): PromiseSink {
       call.reject(reason);
     },
     report: (index, value) => calls.get(index)?.progress?.(value),
-    transferOf: (index) => calls.get(index)?.transfer ?? [],
     retryAfter(task, thrown) {
       try {
         return calls.get(task.index)?.retryAfter(task, thrown);

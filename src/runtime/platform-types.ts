@@ -4,8 +4,8 @@ import type { ResourceLimits } from '../contract/pool-options.js';
 import type { LeaseId, WorkerId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import type { WorkerInit } from '../wire/handshake.js';
-import type { ToTable } from '../wire/record-table.js';
-import type { LeaseBlock, RunningLease } from '../wire/shared-lease-state.js';
+import type { RunningLease } from '../wire/shared-lease-state.js';
+import type { SharedMemory } from '../wire/shared-memory.js';
 
 /** How to start a worker. */
 export type WorkerSource =
@@ -112,8 +112,6 @@ export interface LocalPort {
   post(frame: unknown, transfer?: TransferList): void;
   /** Delivers all frames that have arrived but were not delivered yet, in order. */
   drain(): void;
-  /** Reports the next frame now if it has arrived, instead of in a turn of its own. Absent where that cannot be done. */
-  poll?(): void;
   keepProcessAlive(keepsProcessAlive: boolean): void;
   close(): void;
   /** Whether the thread has closed its end. Undefined in browsers, which do not tell. */
@@ -136,8 +134,9 @@ export interface WorkerCarrier {
 export type OpenCarrier = (places: number) => WorkerCarrier;
 
 /** What a link reads and writes in place of memory that it shares with its worker. */
-export interface LinkLeaseFile {
-  readonly block: LeaseBlock;
+export interface LinkLeaseFile extends SharedMemory {
+  /** Lets the worker see that running leases are aborted: those in `leases`, or all. */
+  abort(leases?: readonly LeaseId[]): void;
   /** What the worker runs, or was running when it ended. */
   running(): RunningLease[];
 }
@@ -147,8 +146,6 @@ export type StopWork = () => () => readonly LeaseId[];
 
 /** The thread's end of the channel to the main thread. */
 export interface WorkerWire<Up> {
-  /** Undefined if records cannot travel as tables. */
-  readonly toTable?: ToTable | undefined;
   post(frame: Up, transfer?: TransferList): void;
   close(): void;
   /** Lets the thread end although the channel is open. Only in Node. */

@@ -81,8 +81,7 @@ export function fromThread(
   data?: unknown,
 ): ThreadScheduler<unknown> {
   checkThread(worker, workerProtocols);
-  cloneOption('fromThread.data', data, isDevelopment());
-  return { fromThread: worker, data };
+  return { fromThread: worker, data: cloneOption('fromThread.data', data, { checkClones: isDevelopment() }) };
 }
 
 /** Opens a scheduler made by `fromThread`. */

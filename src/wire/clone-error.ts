@@ -1,89 +1,77 @@
 import type { TransferList } from '../contract/transfer-list.js';
-import { below, type CloneFault, describeClass, faultOf, members } from './clone-fault.js';
+import { describeClass, members } from './clone-fault.js';
 import { findCloneLoss } from './find-clone-loss.js';
+import { isProxy } from './value-format.js';
 
 /** The name of the checked value, with which a path begins: `task`, `result` … */
 export type CloneRoot = string;
 
-/**
- * Throws if cloning would silently change a value.
- *
- * @param moved - objects that are transferred instead of cloned
- * @throws DOMException: `DataCloneError`, with the path to the part that would change.
- */
-export function refuseLoss(root: CloneRoot, value: unknown, moved?: TransferList): void {
-  const fault = findCloneLoss(value, moved);
-  if (!fault) return;
-  const { refusal } = fault;
-  throw dataCloneError(describeFault(root, fault) + (refusal ? '' : ' (checkClones)'), refusal);
+/** The key of a function in an error made here. It says the same about a value that holds the refused part. */
+const DESCRIBE = Symbol('describe');
+
+type Describe = (root: CloneRoot, value: unknown) => string;
+
+/** A longer path is shown by its two ends. */
+const MAX_STEPS = 12;
+
+/** Makes the error for a part of a value that cannot travel. `why` completes "a function, which …". */
+export function refusalOf(part: unknown, why = 'cannot be cloned', cause?: unknown): DOMException {
+  const what = typeof part === 'object' ? describeObject(part as object) : `a ${typeof part}`;
+  return dataCloneError(`${what} ${why}`, cause, (root, value) => {
+    const path = pathTo(part, value);
+    return path === undefined ? `${root} holds ${what}, which ${why}` : `${root}${path} is ${what}, which ${why}`;
+  });
 }
 
-/**
- * Makes an error for a value that could not be cloned, with the path to the part that cannot. Returns `thrown` itself if it is not about cloning.
- *
- * @param named - with `if found`, `thrown` is also returned if no such part is found, because it may be about another value.
- */
-export function cloneError(
-  root: CloneRoot,
-  value: unknown,
-  thrown: unknown,
-  moved?: TransferList,
-  named?: 'if found',
-): unknown {
-  if (!isAboutCloning(thrown)) return thrown;
-  const fault = attempt(() => new Search(moved).find(value));
-  if (fault) return dataCloneError(`${describeFault(root, fault)}, which cannot be cloned`, thrown);
-  return named ? thrown : dataCloneError(`${root} cannot be cloned: ${thrown.message}`, thrown);
+/** Makes the error for a value that cloning would silently change. */
+export function lossError(whole: unknown, moved?: TransferList): DOMException {
+  const describe: Describe = (root, value) => {
+    const { steps = [], what } = findCloneLoss(value, moved) ?? findCloneLoss(whole, moved) ?? {};
+    return `${root}${steps.join('')} ${what} (checkClones)`;
+  };
+  return dataCloneError(describe('value', whole), undefined, describe);
 }
 
-const describeFault = (root: CloneRoot, { steps, what }: CloneFault): string => `${root}${steps.join('')} ${what}`;
-
-function dataCloneError(message: string, cause: unknown): DOMException {
-  const error = new DOMException(message, 'DataCloneError');
-  // Set even if undefined: `isAboutCloning` recognizes errors made here by their own `cause`.
-  Object.defineProperty(error, 'cause', { value: cause, configurable: true, writable: true });
-  return error;
+/** Adds the path from `root` on to an error about a value that could not be sent. Returns `thrown` itself if it is not about cloning. */
+export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): unknown {
+  const { [DESCRIBE]: describe, name, message, cause } = Object(thrown) as Error & { [DESCRIBE]?: Describe };
+  if (describe) return dataCloneError(describe(root, value), cause);
+  const isOfPlatform = name === 'DataCloneError' && !Object.hasOwn(thrown as object, 'cause');
+  return isOfPlatform ? dataCloneError(`${root} cannot be cloned: ${message}`, thrown) : thrown;
 }
 
-function isAboutCloning(thrown: unknown): thrown is Error {
-  if (!(thrown instanceof Error) || Object.hasOwn(thrown, 'cause')) return false;
-  const { name, code } = thrown as { name: unknown; code?: unknown };
-  // Node 20 throws a TypeError for objects that can only be transferred.
-  return name === 'DataCloneError' || code === 'ERR_MISSING_TRANSFERABLE_IN_TRANSFER_LIST';
+function dataCloneError(message: string, cause: unknown, describe?: Describe): DOMException {
+  return Object.defineProperties(new DOMException(message, 'DataCloneError'), {
+    // Set even if undefined: `cloneError` recognizes errors made here by their own `cause`.
+    cause: { value: cause, configurable: true, writable: true },
+    [DESCRIBE]: { value: describe },
+  });
 }
 
-function attempt<V>(run: () => V): V | undefined {
-  try {
-    return run();
-  } catch {
-    return undefined;
-  }
+const describeObject = (part: object): string => (isProxy?.(part) ? 'a Proxy' : describeClass(part));
+
+interface Path {
+  readonly step: string;
+  readonly parent: Path | undefined;
 }
 
-/** Finds the part of a value that cannot be cloned. It is slow, and only runs after cloning has failed. */
-class Search {
-  private readonly seen = new Set<object>();
-  private foundMoved = false;
-  private readonly moved: TransferList;
-
-  constructor(moved: TransferList = []) {
-    this.moved = moved;
-  }
-
-  find(value: unknown): CloneFault | undefined {
-    if (typeof value === 'function') return faultOf('is a function');
-    if (typeof value === 'symbol') return faultOf('is a symbol');
-    if (typeof value !== 'object' || value === null || this.seen.has(value)) return undefined;
-    this.seen.add(value);
-    if (this.moved.includes(value)) {
-      this.foundMoved = true;
-      return undefined;
-    }
-    if (attempt(() => [structuredClone(value)])) return undefined;
+/** Finds the shortest path to a part. It calls no getters, so it finds none behind them. */
+function pathTo(part: unknown, root: unknown): string | undefined {
+  const paths = new Map<unknown, Path | undefined>([[root, undefined]]);
+  // The map grows during this loop.
+  for (const [value, parent] of paths) {
+    if (value === part) return showPath(parent);
+    if (typeof value !== 'object' || value === null || isProxy?.(value)) continue;
     for (const [step, member] of members(value)) {
-      const fault = this.find(member);
-      if (fault) return below(step, fault);
+      if ((member === part || typeof member === 'object') && !paths.has(member)) paths.set(member, { step, parent });
     }
-    return this.foundMoved ? undefined : faultOf(`is ${describeClass(value)}`);
   }
+  return undefined;
+}
+
+function showPath(end: Path | undefined): string {
+  const steps: string[] = [];
+  for (let path = end; path; path = path.parent) steps.push(path.step);
+  if (steps.length > MAX_STEPS) steps.splice(MAX_STEPS / 2, steps.length - MAX_STEPS, '…');
+  return steps.reverse().join('');
 }

@@ -3,8 +3,6 @@ export interface CloneFault {
   /** What it is and what happens to it. It completes a sentence that begins with the path: "task.headers …". */
   readonly what: string;
   readonly steps: string[];
-  /** What `structuredClone` threw, if it refuses this part. */
-  readonly refusal?: unknown;
 }
 
 export const faultOf = (what: string): CloneFault => ({ what, steps: [] });
@@ -58,5 +56,3 @@ export function members(value: object): [step: string, member: unknown][] {
 }
 
 const listStep = (key: string): string => (/^\d+$/.test(key) ? `[${key}]` : propertyStep(key));
-
-export const cannotClone = (message: string): DOMException => new DOMException(message, 'DataCloneError');

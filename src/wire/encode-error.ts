@@ -8,6 +8,9 @@ type ErrorPart = Extract<EncodedPart, { kind: 'error' }>;
 /** Adds an error to the encoded parts and returns its position; undefined if there are too many. An `OmittedErrors` is always added. */
 type Add = (value: unknown) => number | undefined;
 
+/** Clones a value, or throws. */
+type Copy = (value: unknown) => unknown;
+
 // A getter may return a new `cause` each time, so the chain needs a limit.
 const MAX_PARTS = 5_000;
 
@@ -46,14 +49,14 @@ function ownName(error: Error, className: string): string {
   return Reflect.has(globalThis, name) && !Object.hasOwn(error, 'name') ? className : name;
 }
 
-function toCloneable(value: unknown): unknown {
+function toCloneable(value: unknown, copy: Copy): unknown {
   try {
     // The copy is sent: a getter or proxy may behave differently when it is read again.
-    if (!findCloneLoss(value)) return structuredClone(value);
+    if (!findCloneLoss(value)) return copy(value);
   } catch (error) {
     if (typeof value !== 'object') throw error;
   }
-  return structuredClone(toPlain(value, PLAIN_DEPTH));
+  return copy(toPlain(value, PLAIN_DEPTH));
 }
 
 /** Makes a JSON-like copy of a value that cannot be cloned, up to `depth` levels deep. */
@@ -83,7 +86,7 @@ function describeNonError(value: unknown): string {
   return attempt(() => JSON.stringify(value), undefined) ?? String(value);
 }
 
-function encodeFields(error: Error, add: Add): Pick<ErrorPart, 'fields' | 'links'> {
+function encodeFields(error: Error, add: Add, copy: Copy): Pick<ErrorPart, 'fields' | 'links'> {
   const fields = new Map<string, unknown>();
   const links = new Map<string, number | number[]>();
   const own = attempt(() => Object.keys(error), []);
@@ -99,7 +102,7 @@ function encodeFields(error: Error, add: Add): Pick<ErrorPart, 'fields' | 'links
       } else if (Array.isArray(value) && value.some(isError)) {
         links.set(key, addAll(value, add));
       } else if (value !== undefined || own.includes(key)) {
-        fields.set(key, toCloneable(value));
+        fields.set(key, toCloneable(value, copy));
       }
     } catch {
       // A property that cannot be read or cloned is left out.
@@ -123,7 +126,7 @@ function addAll(values: readonly unknown[], add: Add): number[] {
   return note === undefined ? links : [...links, note];
 }
 
-function encodeErrorPart(error: Error, add: Add): ErrorPart {
+function encodeErrorPart(error: Error, add: Add, copy: Copy): ErrorPart {
   const classes = attempt(() => classNames(error), []);
   const className = classes[0] ?? 'Error';
   const name = attempt(() => ownName(error, className), className);
@@ -134,14 +137,14 @@ function encodeErrorPart(error: Error, add: Add): ErrorPart {
     names: [...new Set([name, ...classes])],
     message,
     stack: typeof stack === 'string' ? stack : `${name}: ${message}`,
-    ...encodeFields(error, add),
+    ...encodeFields(error, add, copy),
   };
 }
 
-function encodePart(value: unknown, add: Add): EncodedPart {
-  if (isError(value)) return encodeErrorPart(value, add);
+function encodePart(value: unknown, add: Add, copy: Copy): EncodedPart {
+  if (isError(value)) return encodeErrorPart(value, add, copy);
   try {
-    return { kind: 'value', value: structuredClone(value) };
+    return { kind: 'value', value: copy(value) };
   } catch {
     const message = `Non-error value: ${attempt(() => describeNonError(value), 'unreadable')}`;
     const names = ['NonError', 'Error'];
@@ -161,9 +164,9 @@ function encodePart(value: unknown, add: Add): EncodedPart {
  * read. A property that cannot be cloned is reduced to a JSON-like copy, three levels deep. At most 5,000 linked errors are kept; an additional error says that others are missing.
  * An error inside another object in a property keeps only what structured clone keeps.
  *
- * **Guarantees**: It never throws. `structuredClone` and `postMessage` accept its result.
+ * **Guarantees**: It never throws. `structuredClone` and `postMessage` accept its result, unless another `copy` is given.
  */
-export function encodeError(thrown: unknown): EncodedError {
+export function encodeError(thrown: unknown, copy: Copy = (value) => structuredClone(value)): EncodedError {
   const found = [thrown];
   const positions = new Map([[thrown, 0]]);
   const add: Add = (value) => {
@@ -175,6 +178,6 @@ export function encodeError(thrown: unknown): EncodedError {
   };
   const parts: EncodedPart[] = [];
   // `found` grows during this loop.
-  for (const value of found) parts.push(encodePart(value, add));
+  for (const value of found) parts.push(encodePart(value, add, copy));
   return parts;
 }

@@ -37,7 +37,7 @@ const isColumn = (list: readonly unknown[]): boolean =>
   !isObject(list[list.length - 1]);
 
 /**
- * Finds the first part of a value that structured clone would silently change. It calls no getters. Some parts that make cloning throw are reported as well, with `refusal`.
+ * Finds the first part of a value that structured clone would silently change. It calls no getters. Some parts that make cloning throw are reported as well.
  *
  * @param moved - objects that are transferred instead of cloned.
  */
@@ -160,9 +160,8 @@ function checkOpaque(value: object, tag: string): CloneFault | undefined {
   let copy: object;
   try {
     copy = structuredClone(value);
-  } catch (refusal) {
-    // Deno refuses this value only by itself. Inside of another value it arrives empty.
-    return { ...faultOf(`is ${describeClass(value)}, which cannot be cloned`), refusal };
+  } catch {
+    return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
   }
   if (isPlain(copy)) return faultOf(`is ${describeClass(value)}, which arrives as an empty object`);
   return tagOf(copy) === tag

@@ -1,89 +1,60 @@
-import type { LeaseId } from '../contract/task.js';
-import { fromTable, type RecordTable } from './record-table.js';
-import type { DownFrame, OutcomesFrame, PartsRun, TasksFrame, UpFrame } from './worker-frames.js';
+import type { TransferList } from '../contract/transfer-list.js';
+import { pack, unpack } from './pack-values.js';
+import { isPacked, type Packed } from './value-format.js';
+import { ValueReader } from './value-reader.js';
+import type { ValueWriter } from './value-writer.js';
+import type { DownFrame, TasksFrame } from './worker-frames.js';
 
-/**
- * A frame of tasks as an array. Objects repeat their field names in every message, which would be half of the message for a single task.
- * Rarely used fields share one object at the end.
- */
-type TasksRow = [
-  first: number,
-  values: unknown[] | RecordTable,
-  ids: number | number[],
-  credit: number,
-  batch: number | undefined,
-  rare?: Pick<TasksFrame, 'attempts' | 'timed' | 'skips' | 'carried' | 'solver'>,
-];
+/** The fields that most frames of tasks do not need. */
+type Rare = Pick<TasksFrame, 'attempts' | 'skips' | 'carried' | 'solver' | 'refusal'>;
 
-/** A frame of outcomes as an array, for the same reason. */
-type OutcomesRow = [
-  leases: number | number[],
-  values: unknown[] | RecordTable,
-  ranMs: number,
-  idle: boolean,
-  rare?: Pick<OutcomesFrame, 'failed' | 'ended' | 'children' | 'times' | 'memory'>,
-];
+const TIMED = 1;
+const MOVED = 2;
+const HAS_RARE = 4;
 
 /** Stands for the frame `wake`, which must cost less than it saves. */
 const WAKE = 0;
 
-export function packDown(frame: DownFrame): unknown {
+/**
+ * Makes the message for a frame to a worker. Each task in it is a copy of its own.
+ *
+ * @throws what `ValueWriter.write` throws
+ */
+export function packDown(frame: DownFrame, writer: ValueWriter, moved?: TransferList): unknown {
+  if (frame.type === 'broadcast') return { type: frame.type, message: pack(frame.message) };
   if (frame.type !== 'tasks') return frame.type === 'wake' ? WAKE : frame;
-  const { first, values, ids, credit, batch, attempts, timed, skips, carried, solver } = frame;
-  const row: TasksRow = [first, frame.table ?? values, ids, credit, batch];
-  if (timed || attempts || skips || carried || solver) row.push({ attempts, timed, skips, carried, solver });
-  return row;
+  const { first, values, ids, credit, attempts, timed, skips, carried, solver, refusal } = frame;
+  const hasRare = (attempts ?? skips ?? carried ?? solver ?? refusal) !== undefined;
+  try {
+    writer.byte((timed ? TIMED : 0) | (moved ? MOVED : 0) | (hasRare ? HAS_RARE : 0));
+    writer.number(first);
+    writer.number(credit);
+    writer.write(ids);
+    if (hasRare) writer.write({ attempts, skips, carried, solver, refusal }, undefined, false);
+    for (let at = 0; at < values.length; at++) writer.write(values[at], moved);
+  } catch (error) {
+    writer.take();
+    throw error;
+  }
+  return writer.take();
 }
 
 export function unpackDown(message: unknown): DownFrame {
-  if (!Array.isArray(message)) return message === WAKE ? { type: 'wake' } : (message as DownFrame);
-  const [first, values, ids, credit, batch, rare] = message as TasksRow;
-  const { attempts, timed = false, skips, carried, solver } = rare ?? {};
-  return { type: 'tasks', first, values: asList(values), ids, credit, batch, attempts, timed, skips, carried, solver };
+  if (isPacked(message)) return unpackTasks(new ValueReader(message));
+  if (message === WAKE) return { type: 'wake' };
+  const frame = message as DownFrame;
+  return frame.type === 'broadcast' ? { type: frame.type, message: unpack(frame.message as Packed) } : frame;
 }
 
-export function packUp(frame: UpFrame): unknown {
-  if (frame.type !== 'outcomes') return frame;
-  const { leases, values, ranMs, idle, failed, ended, children, times, memory } = frame;
-  const row: OutcomesRow = [leases, frame.table ?? values, ranMs, idle];
-  if (failed || ended || children || times || memory !== undefined)
-    row.push({ failed, ended, children, times, memory });
-  return row;
-}
-
-export function unpackUp(message: unknown): UpFrame {
-  if (!Array.isArray(message)) return message as UpFrame;
-  const [leases, values, ranMs, idle, rare] = message as OutcomesRow;
-  const { failed, ended, children, times, memory } = rare ?? {};
-  return { type: 'outcomes', leases, values: asList(values), ranMs, idle, failed, ended, children, times, memory };
-}
-
-const asList = (values: unknown[] | RecordTable): unknown[] => (Array.isArray(values) ? values : fromTable(values));
-
-/** Whether a packed frame of tasks or outcomes has its values as a table. */
-export const hasTable = (row: readonly unknown[]): boolean => !Array.isArray(row[1]);
-
-/** A packed frame of tasks or outcomes with other values. */
-export const withValues = (row: readonly unknown[], values: unknown[]): unknown[] => row.with(1, values);
-
-/** The tasks or results in a packed frame. */
-export function valuesIn(message: unknown): readonly unknown[] {
-  // Both rows have them in this place.
-  if (Array.isArray(message)) return asList((message as TasksRow | OutcomesRow)[1]);
-  const { values, runs } = message as { values?: unknown[]; runs?: PartsRun[] };
-  return values ?? runs?.flatMap(([, , parts]) => parts) ?? [];
-}
-
-/** The lease of a task that travels alone to a worker with one place, in a packed frame. Undefined if its running time is needed. */
-export function loneLease(message: unknown, places: number): LeaseId | undefined {
-  if (!Array.isArray(message) || places > 1) return undefined;
-  const [first, values, , , , rare] = message as TasksRow;
-  return asList(values).length === 1 && !rare?.timed ? first : undefined;
-}
-
-/** The leases that a packed frame of a worker settles or gives back. */
-export function settledLeases(message: unknown): readonly LeaseId[] {
-  if (!Array.isArray(message)) return (message as { leases?: LeaseId[] }).leases ?? [];
-  const [leases, values] = message as OutcomesRow;
-  return typeof leases === 'number' ? asList(values).map((_, at) => leases + at) : leases;
+function unpackTasks(reader: ValueReader): TasksFrame {
+  const flags = reader.byte();
+  const first = reader.number();
+  const credit = reader.number();
+  const ids = reader.read() as TasksFrame['ids'];
+  const { attempts, skips, carried, solver, refusal } = (flags & HAS_RARE ? reader.read() : {}) as Rare;
+  const values: unknown[] = [];
+  while (!reader.isAtEnd) values.push(reader.read());
+  const timed = (flags & TIMED) > 0;
+  const isMoved = (flags & MOVED) > 0;
+  return { type: 'tasks', first, values, ids, credit, attempts, timed, skips, carried, solver, refusal, isMoved };
 }

@@ -1,24 +1,24 @@
 import type { PoolOptions } from '../contract/pool-options.js';
 import type { WorkerId } from '../contract/task.js';
-import type { BatchClaims } from './shared-batch-claims.js';
 import type { LeaseBlock, LeaseFile } from './shared-lease-state.js';
+import type { CloneRules, Packed } from './value-format.js';
 
 /** The configuration that a worker gets once, together with its port. */
-export interface WorkerInit {
+export interface WorkerInit extends CloneRules {
   readonly workerId: WorkerId;
   /** Maximum number of tasks that it runs at the same time. */
   readonly concurrency: number;
+  /** It travels packed. */
   readonly setupData: unknown;
   readonly block: LeaseBlock | undefined;
   /** The file that stands for shared memory in a process. The worker itself opens it. */
   readonly leaseFile?: LeaseFile | undefined;
-  readonly claims: BatchClaims | undefined;
+  /** See `ThreadMemory`. */
+  readonly shared: SharedArrayBuffer | undefined;
   /** Origin of the pool's clock, in ms of the machine's clock (see `clockOrigin`). Start times in the lease block use the pool's clock. */
   readonly clockOrigin: number;
   /** Whether outcomes report the memory in use. */
   readonly reportsMemory: boolean;
-  /** Whether results are checked for values that cloning would silently change. */
-  readonly checkClones: boolean;
   /** What happens to the text that the worker prints. Only in Node. */
   readonly logs?: PoolOptions['logs'];
 }
@@ -34,5 +34,5 @@ export interface Control {
    */
   connect(port: unknown, welcome: WorkerInit): number | undefined;
   /** Starts the thread as a scheduler, with the function given to `exposeScheduler`. */
-  schedule(port: unknown, data: unknown, checkClones: boolean): void;
+  schedule(port: unknown, data: Packed, checkClones: boolean): void;
 }

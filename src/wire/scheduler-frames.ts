@@ -1,3 +1,5 @@
+import { unpackAll } from './pack-values.js';
+import { isPacked } from './value-format.js';
 import type { EncodedError } from './worker-frames.js';
 
 /** A frame from the main thread to a scheduler thread. */
@@ -19,3 +21,7 @@ export type SchedulerUpFrame =
   | { readonly type: 'ended'; readonly error: EncodedError | undefined }
   /** The scheduler was released after `close`; `error` is set if that failed. The thread then ends by itself. */
   | { readonly type: 'released'; readonly error: EncodedError | undefined };
+
+/** Tasks travel packed, and all other frames as they are. */
+export const readSchedulerFrame = (message: unknown): SchedulerUpFrame =>
+  isPacked(message) ? { type: 'tasks', values: unpackAll(message) } : (message as SchedulerUpFrame);

@@ -1,6 +1,5 @@
 import type { SolverOffer } from '../contract/solver.js';
 import type { LeaseId } from '../contract/task.js';
-import type { RecordTable } from './record-table.js';
 
 /** One error or value, encoded to be sent to another thread. */
 export type EncodedPart =
@@ -24,8 +23,6 @@ export interface TasksFrame {
   readonly type: 'tasks';
   readonly first: LeaseId;
   readonly values: unknown[];
-  /** The same values as a table, which then travels in their place. */
-  table?: RecordTable | undefined;
   /** Buffers in the values whose originals are on another machine. They may be moved, and the tasks can still be taken back. */
   copies?: ArrayBuffer[] | undefined;
   /** The task ids: the first one if they are consecutive, or else one for each task. */
@@ -38,8 +35,10 @@ export interface TasksFrame {
   readonly credit: number;
   /** Number of results of each task that earlier attempts have delivered, and that must not be sent again; undefined if there are none. */
   readonly skips?: number[] | undefined;
-  /** Number among the revocable batches; always 0 if memory is not shared. Undefined if the tasks cannot be taken back. */
-  batch?: number | undefined;
+  /** Stands for the one task, which cannot be sent. It fails with this error in its turn, not before the tasks ahead of it. */
+  readonly refusal?: EncodedError | undefined;
+  /** Set by the link: objects were moved with the task, so it cannot be taken back. */
+  readonly isMoved?: boolean | undefined;
   /** The values that an observer of the pool attaches to the tasks. */
   readonly carried?: readonly unknown[] | undefined;
   /** Name of the solver of these tasks, if the worker has named solvers. */
@@ -94,8 +93,6 @@ export interface OutcomesFrame {
   readonly leases: LeaseId | LeaseId[];
   /** The results. Positions listed in `failed` hold an `EncodedError`. */
   readonly values: unknown[];
-  /** The same values as a table, which then travels in their place. */
-  table?: RecordTable | undefined;
   readonly failed: number[] | undefined;
   /** Positions of tasks that gave several results, or none. Their results were sent before. */
   readonly ended?: number[] | undefined;
@@ -107,8 +104,6 @@ export interface OutcomesFrame {
   readonly times: number[] | undefined;
   /** What the worker uses, if it is needed and was read for this frame. */
   readonly memory: MemoryUse | undefined;
-  /** Whether the worker has answered all its tasks and is now idle. A worker that has nothing left to answer becomes idle without a frame. */
-  readonly idle: boolean;
   /** Set by the link, not by the worker: these leases are a window that has failed as a whole. `values` says nothing. */
   readonly isFailedWindow?: true | undefined;
 }
@@ -122,7 +117,7 @@ export type UpFrame =
   | { readonly type: 'ready'; readonly offer?: SolverOffer }
   /** `setup` or `onBroadcast` failed. */
   | { readonly type: 'failed'; readonly error: EncodedError }
-  /** The worker gives these leases back. They were not begun and never will be. */
+  /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. */
   | { readonly type: 'returned'; readonly leases: LeaseId[] }
   | ProgressFrame
   | PartsFrame

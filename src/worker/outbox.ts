@@ -1,179 +1,163 @@
-import { emptyArray } from '../collections/empty-array.js';
 import type { LeaseId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
-import { cloneError, refuseLoss } from '../wire/clone-error.js';
+import { END, FAILURE, HAS_CHILDREN, MEMORY, PART, PROGRESS, RESULT, TIMED } from '../wire/answer-codec.js';
+import { type CloneRoot, cloneError } from '../wire/clone-error.js';
 import { encodeError } from '../wire/encode-error.js';
-import type { ToTable } from '../wire/record-table.js';
-import type { EncodedError, MemoryUse, OutcomesFrame, UpFrame } from '../wire/worker-frames.js';
+import type { WorkerInit } from '../wire/handshake.js';
+import { snapshot, toMove } from '../wire/pack-values.js';
+import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from '../wire/shared-memory.js';
+import { ValueWriter } from '../wire/value-writer.js';
+import type { MemoryUse } from '../wire/worker-frames.js';
+import { memoryGauge } from './memory-gauge.js';
+import type { RunningTask } from './task-context.js';
+import type { ThreadEnv } from './thread-env.js';
+import { unwrapTransfer } from './transfer.js';
 
-export type Post = (frame: UpFrame, transfer?: TransferList) => void;
+type Attempt = Pick<RunningTask, 'lease' | 'timed' | 'startedAt' | 'children'>;
 
-/** Buffers the outcomes of tasks, to send many in one message. */
+/**
+ * Holds what tasks have handed over, to send much in one message. Each value is written down at once, so nothing that
+ * happens later changes it, and in memory that the link can read, so no long task holds it up and no crash loses it.
+ */
 export class Outbox {
-  private leases: LeaseId | LeaseId[] = 0;
-  private values: unknown[] = emptyArray();
-  private failed: number[] | undefined;
-  private ended: number[] | undefined;
-  private children: [number, unknown[]][] | undefined;
-  private moved: [number, TransferList][] | undefined;
-  private times: number[] | undefined;
-  private ranMs = 0;
-  private readonly send: Post;
-  private readonly checkClones: boolean;
-  private readonly toTable: ToTable | undefined;
+  private messages = 0;
+  /** Number of bytes that the link can see. */
+  private published = 0;
+  /** A getter of the value that is being written may call back. */
+  private isWriting = false;
+  private readonly writer: ValueWriter;
+  private readonly shared: SharedMemory | undefined;
+  private readonly memory: () => MemoryUse | undefined;
+  private readonly welcome: WorkerInit;
+  private readonly env: Pick<ThreadEnv, 'post' | 'now'>;
 
-  constructor(post: Post, checkClones = false, toTable?: ToTable) {
-    this.toTable = toTable;
-    this.send = post;
-    this.checkClones = checkClones;
+  constructor(welcome: WorkerInit, env: Pick<ThreadEnv, 'post' | 'now' | 'memory'>, shared: SharedMemory | undefined) {
+    this.welcome = welcome;
+    this.env = env;
+    this.shared = shared;
+    this.writer = new ValueWriter(welcome, shared?.outbox ?? new Uint8Array(OUTBOX_BYTES));
+    this.memory = memoryGauge(welcome.reportsMemory, env);
   }
 
-  get isEmpty(): boolean {
-    return this.values.length === 0;
-  }
-
-  result(
-    lease: LeaseId,
-    value: unknown,
-    ranMs: number,
-    timed: boolean,
-    children: unknown[] | undefined,
-    list: TransferList | undefined,
-  ): void {
-    const at = this.add(lease, value, ranMs, timed);
-    if (children) {
-      this.children ??= [];
-      this.children.push([at, children]);
-    }
-    if (list) {
-      this.moved ??= [];
-      this.moved.push([at, list]);
-    }
-  }
-
-  /** Adds a result that comes with nothing else. Its running time is part of that of a later outcome. */
-  untimedResult(lease: LeaseId, value: unknown): void {
-    const { values } = this;
-    if (lease - values.length === this.leases && !this.times) values.push(value);
-    else this.add(lease, value, 0, false);
-  }
-
-  failure(lease: LeaseId, error: EncodedError, ranMs: number, timed: boolean): void {
-    const at = this.add(lease, error, ranMs, timed);
-    this.failed ??= [];
-    this.failed.push(at);
-  }
-
-  /** Adds the successful end of a task that has already sent all its results. */
-  end(lease: LeaseId, ranMs: number, timed: boolean, children: unknown[] | undefined): void {
-    this.result(lease, undefined, ranMs, timed, children, undefined);
-    this.ended ??= [];
-    this.ended.push(this.values.length - 1);
-  }
-
-  /** Turns a buffered end into a failure. Returns false if the buffer has no end for this lease. */
-  failBufferedEnd(lease: LeaseId, error: EncodedError): boolean {
-    const at = typeof this.leases === 'number' ? lease - this.leases : this.leases.indexOf(lease);
-    if (!this.ended?.includes(at)) return false;
-    this.values[at] = error;
-    this.failed ??= [];
-    this.failed.push(at);
-    this.ended = this.ended.filter((each) => each !== at);
-    this.children = this.children?.filter(([position]) => position !== at);
-    return true;
-  }
-
-  /** Sends the buffered outcomes. If a value cannot be cloned, only its own task fails. */
-  flush(idle: boolean, memory: MemoryUse | undefined): void {
-    const { leases, values, failed, ended, children, moved, ranMs, times } = this;
-    this.values = emptyArray();
-    this.failed = this.ended = this.children = this.moved = this.times = undefined;
-    this.ranMs = 0;
-    const frame: OutcomesFrame = {
-      type: 'outcomes',
-      leases,
-      values,
-      table: undefined,
-      failed,
-      ended,
-      children,
-      ranMs,
-      times,
-      memory,
-      idle,
-    };
+  /** Adds the result of a task, or its failure if that cannot be cloned. Like the next two, it returns the time. */
+  result(task: Attempt, result: unknown): number {
     try {
-      this.post(
-        frame,
-        moved?.flatMap(([, list]) => list),
-      );
-    } catch {
-      this.sendOneByOne(frame, moved);
+      if (typeof result === 'object')
+        return this.movable('result', result, (moved) => this.outcome(RESULT, task, moved));
+      this.write('result', result);
+      return this.outcome(RESULT, task);
+    } catch (error) {
+      return this.failure(task, error);
     }
   }
 
-  private add(lease: LeaseId, value: unknown, ranMs: number, timed: boolean): number {
-    const at = this.values.length;
-    if (at === 0) this.leases = lease;
-    else if (typeof this.leases !== 'number') this.leases.push(lease);
-    else if (lease !== this.leases + at)
-      this.leases = [...this.values.keys()].map((i) => (this.leases as number) + i).concat(lease);
-    this.values.push(value);
-    // If one task is timed, the frame needs a time for each. Earlier tasks get their mean.
-    if (timed) this.times ??= new Array<number>(at).fill(this.ranMs / at);
-    if (this.times) this.times[at] = ranMs;
-    this.ranMs += ranMs;
-    return at;
+  /** Adds the successful end of a task that has already given all its results. */
+  end(task: Attempt): number {
+    this.writer.write(undefined);
+    return this.outcome(END, task);
   }
 
-  private sendOneByOne(all: OutcomesFrame, moved: [number, TransferList][] | undefined): void {
-    const last = all.values.length - 1;
-    all.values.forEach((value, at) => {
-      const entry = all.children?.find(([position]) => position === at);
-      const one: OutcomesFrame = {
-        type: 'outcomes',
-        leases: typeof all.leases === 'number' ? all.leases + at : (all.leases[at] as LeaseId),
-        values: [value],
-        failed: all.failed?.includes(at) ? [0] : undefined,
-        ended: all.ended?.includes(at) ? [0] : undefined,
-        children: entry && [[0, entry[1]]],
-        ranMs: all.times?.[at] ?? all.ranMs / all.values.length,
-        times: all.times && [all.times[at] ?? 0],
-        memory: all.memory,
-        idle: all.idle && at === last,
-      };
-      const list = moved?.find(([position]) => position === at)?.[1];
-      try {
-        this.post(one, list);
-      } catch (thrown) {
-        const error = encodeError(sendError(one, thrown, list));
-        this.send({ ...one, values: [error], failed: [0], ended: undefined, children: undefined });
-      }
+  failure(task: Attempt, error: unknown): number {
+    const { remote } = this.welcome;
+    // What it keeps has passed these rules. A thrown value that a clone changes is better than none.
+    const encoded = encodeError(error, (value) => snapshot('error', value, { remote }));
+    this.writer.write(encoded, undefined, false);
+    return this.outcome(FAILURE, task);
+  }
+
+  /**
+   * Adds one of several results.
+   *
+   * @throws DOMException: `DataCloneError`, if it cannot be cloned.
+   */
+  part(lease: LeaseId, index: number, result: unknown): void {
+    this.movable(`result ${index}`, result, (moved) => {
+      this.writer.byte(PART);
+      this.writer.number(lease);
+      this.writer.number(index);
+      this.flushIfDue(moved);
     });
   }
 
-  private post(frame: OutcomesFrame, list: TransferList | undefined): void {
-    // A child task may be the same object as a result.
-    if (!frame.failed && !frame.children && !list) frame.table = this.toTable?.(frame.values);
-    if (this.checkClones && !frame.table) refuseLossy(frame, list);
-    this.send(frame, list);
+  /** Sends a snapshot of what a task has reported, after all that waits. */
+  progress(lease: LeaseId, value: unknown): void {
+    if (this.isWriting) return;
+    this.writer.write(value);
+    this.writer.byte(PROGRESS);
+    this.writer.number(lease);
+    this.flush();
   }
-}
 
-/** @throws DOMException: `DataCloneError`, if cloning would silently change a result or a child task. */
-function refuseLossy({ values, failed, children }: OutcomesFrame, list: TransferList | undefined): void {
-  for (let at = 0; at < values.length; at++) {
-    const value = values[at];
-    if (typeof value === 'object' && !failed?.includes(at)) refuseLoss('result', value, list);
+  /** Lets the link see what waits. Call this before code of the user runs. A lease file must be saved afterwards. */
+  publish(): void {
+    const { shared, published } = this;
+    const { length } = this.writer;
+    if (!shared || length === published) return;
+    shared.publish(published, length);
+    this.published = length;
+    shared.store(OUTBOX_STATE, outboxState(this.messages, length));
   }
-  if (!children) return;
-  for (const [, born] of children) for (const [at, child] of born.entries()) refuseLoss(`child[${at}]`, child, list);
-}
 
-/** Finds out why a frame with one result and its child tasks could not be sent. */
-function sendError({ values, children }: OutcomesFrame, thrown: unknown, list: TransferList | undefined): unknown {
-  let error = cloneError('result', values[0], thrown, list, 'if found');
-  for (const [at, child] of children?.[0]?.[1].entries() ?? [])
-    if (error === thrown) error = cloneError(`child[${at}]`, child, thrown, list, 'if found');
-  return error === thrown ? cloneError('result', values[0], thrown, list) : error;
+  /** Sends what waits. Returns the time. */
+  flush(moved?: TransferList): number {
+    const { writer, env } = this;
+    if (writer.length > 0 && !this.isWriting) {
+      const memory = this.memory();
+      if (memory) {
+        writer.write(memory);
+        writer.byte(MEMORY);
+      }
+      env.post(writer.take(), moved);
+      this.published = 0;
+      this.shared?.store(OUTBOX_STATE, outboxState(++this.messages, 0));
+    }
+    this.welcome.leaseFile?.save();
+    return env.now();
+  }
+
+  /** Writes a result that may be wrapped by `transfer`, and lets `finish` write the rest of its entry. */
+  private movable<R>(root: CloneRoot, result: unknown, finish: (moved: TransferList | undefined) => R): R {
+    const wrapped = unwrapTransfer(result);
+    const value = wrapped ? wrapped.value : result;
+    const moved = wrapped && !this.welcome.remote ? toMove(wrapped.list) : undefined;
+    // It travels alone, because only the attempt to send it shows whether it can be moved.
+    if (moved) this.flush();
+    this.write(root, value, moved);
+    try {
+      return finish(moved);
+    } catch (thrown) {
+      throw cloneError(root, value, thrown);
+    }
+  }
+
+  private write(root: CloneRoot, value: unknown, moved?: TransferList): void {
+    this.isWriting = true;
+    try {
+      this.writer.write(value, moved);
+    } catch (thrown) {
+      throw cloneError(root, value, thrown);
+    } finally {
+      this.isWriting = false;
+    }
+  }
+
+  private outcome(kind: number, task: Attempt, moved?: TransferList): number {
+    const { writer } = this;
+    const children = kind === FAILURE ? undefined : task.children;
+    const time = this.env.now();
+    writer.byte(kind | (task.timed ? TIMED : 0) | (children ? HAS_CHILDREN : 0));
+    writer.number(task.lease);
+    writer.number(time - task.startedAt);
+    if (children) {
+      writer.size(children.length);
+      for (const child of children) writer.write(child);
+    }
+    return this.flushIfDue(moved) ?? time;
+  }
+
+  /** Natives are not copied yet, and the link sees neither them nor what has outgrown the shared memory. */
+  private flushIfDue(moved: TransferList | undefined): number | undefined {
+    const isDue = moved !== undefined || this.writer.hasNatives || !this.writer.isAtHome;
+    return isDue ? this.flush(moved) : undefined;
+  }
 }

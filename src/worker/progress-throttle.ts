@@ -27,28 +27,17 @@ export class ProgressThrottle {
     const waitMs = this.nextAt - this.env.now();
     this.latest = value;
     this.isWaiting = true;
-    if (waitMs > 0) {
-      // A value that the timer cannot send goes on waiting, and fails the attempt at its end.
-      this.cancelTimer ??= (this.env.startTimer ?? startTimeout)(() => {
-        this.isWaiting = this.flush() !== undefined;
-      }, waitMs);
-      return;
-    }
-    const failure = this.flush();
-    if (failure) throw failure.error;
+    if (waitMs > 0) this.cancelTimer ??= (this.env.startTimer ?? startTimeout)(() => this.flush(), waitMs);
+    else this.flush();
   }
 
-  /** Sends the report that waits, if any. Returns the error if it cannot be cloned. */
-  flush(): { readonly error: unknown } | undefined {
+  /** Sends the report that waits, if any. */
+  flush(): void {
     this.cancelTimer?.();
     this.cancelTimer = undefined;
-    if (!this.isWaiting) return undefined;
+    if (!this.isWaiting) return;
     this.isWaiting = false;
     this.nextAt = Math.max(this.nextAt, this.env.now() - (BURST - 1) * INTERVAL_MS) + INTERVAL_MS;
-    try {
-      return void this.send(this.latest);
-    } catch (error) {
-      return { error };
-    }
+    this.send(this.latest);
   }
 }

@@ -15,20 +15,14 @@ export class RunningTasks {
     return this.running === this.tasks.length;
   }
 
-  /** Takes the first free place. There must be one. */
-  reserve(): number {
-    this.running++;
-    return this.tasks.indexOf(undefined);
+  /** The first free place. There must be one. */
+  get free(): number {
+    return this.running === 0 ? 0 : this.tasks.indexOf(undefined);
   }
 
-  /** Puts a task into its reserved place, or into that of a task that has just ended. */
-  put(task: RunningTask): void {
+  enter(task: RunningTask): void {
     this.tasks[task.place] = task;
-  }
-
-  /** The task that was put into a place last. */
-  at(place: number): RunningTask {
-    return this.tasks[place] as RunningTask;
+    this.running++;
   }
 
   leave(task: RunningTask): void {

@@ -5,8 +5,6 @@ import { encodeError } from '../wire/encode-error.js';
 import type { WorkerInit } from '../wire/handshake.js';
 import type { DownFrame, TasksFrame } from '../wire/worker-frames.js';
 import { callMaybeAsync } from './call-maybe-async.js';
-import { trackedPost } from './lease-state-writer.js';
-import type { Post } from './outbox.js';
 import { TaskRunner } from './task-runner.js';
 import type { ThreadEnv } from './thread-env.js';
 
@@ -37,12 +35,10 @@ export class SolverRuntime {
     this.module = module;
     this.welcome = welcome;
     this.env = env;
-    const post: Post = (frame, transfer) => {
-      if (this.phase !== 'left') env.post(frame, transfer);
+    const post: ThreadEnv['post'] = (message, transfer) => {
+      if (this.phase !== 'left') env.post(message, transfer);
     };
-    const toPoolClock = env.clockOrigin - welcome.clockOrigin;
-    const send = trackedPost(post, welcome, () => env.now() + toPoolClock);
-    this.runner = new TaskRunner(module.solve, welcome, env, send, () => this.stopIfRequested());
+    this.runner = new TaskRunner(module.solve, welcome, { ...env, post }, () => this.stopIfRequested());
   }
 
   /** Runs `setup`, then reports `ready` or `failed`. */
@@ -86,7 +82,7 @@ export class SolverRuntime {
       case 'abort':
         return this.runner.giveUp(frame.leases, decodeError(frame.reason), this.held.filter(isTasks));
       case 'return':
-        return this.env.post({ type: 'returned', leases: this.runner.backlog.giveBack(frame.count) });
+        return this.runner.giveBack(frame.count);
       case 'credit':
         return this.runner.allow(frame.lease, frame.until);
       case 'stop':

@@ -1,12 +1,13 @@
 import type { TaskContext } from '../contract/solver.js';
 import type { LeaseId } from '../contract/task.js';
 import type { WorkerInit } from '../wire/handshake.js';
+import { snapshot } from '../wire/pack-values.js';
 import type { TasksFrame } from '../wire/worker-frames.js';
 import { isAborted } from './lease-state-writer.js';
 import type { ProgressThrottle } from './progress-throttle.js';
 
 /** What a task needs of its worker. */
-export interface TaskWorker extends Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile'> {
+export interface TaskWorker extends Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile' | 'checkClones' | 'remote'> {
   openProgress(lease: LeaseId): ProgressThrottle;
 }
 
@@ -17,7 +18,7 @@ export class RunningTask implements TaskContext {
   declare readonly place: number;
   declare readonly startedAt: number;
   declare children: unknown[] | undefined;
-  declare progress: ProgressThrottle | undefined;
+  declare private progress: ProgressThrottle | undefined;
   declare givenUp: { readonly reason: unknown } | undefined;
   declare private controller: AbortController | undefined;
   declare private settled: boolean;
@@ -81,18 +82,15 @@ export class RunningTask implements TaskContext {
   /** Also reads the shared lease block, because no frame arrives during a loop that never yields. */
   get aborted(): boolean {
     const { block, leaseFile } = this.worker;
-    return this.givenUp !== undefined || (leaseFile?.isAborted(this.lease) ?? isAborted(block, this.place, this.lease));
+    return (
+      this.givenUp !== undefined ||
+      (leaseFile?.isAborted(this.place, this.lease) ?? isAborted(block, this.place, this.lease))
+    );
   }
 
   /** A new bound function on each access, so that it can be destructured from the context. */
   get enqueue(): (task: unknown) => void {
-    return (task) => {
-      if (this.settled) {
-        throw new Error(`enqueue() came after task ${this.taskId} was settled: its children would be lost`);
-      }
-      this.children ??= [];
-      this.children.push(task);
-    };
+    return (task) => this.addChild(this.copyChild(task));
   }
 
   /** Bound like `enqueue`. */
@@ -100,12 +98,24 @@ export class RunningTask implements TaskContext {
     return (value) => {
       if (this.settled || this.givenUp) return;
       this.progress ??= this.worker.openProgress(this.lease);
-      this.progress.report(value);
+      this.progress.report(snapshot('progress', value, this.worker));
     };
   }
 
   private get at(): number {
     return this.lease - this.frame.first;
+  }
+
+  /** @throws DOMException: `DataCloneError`, if it cannot be cloned. */
+  copyChild(task: unknown): unknown {
+    return snapshot(`child[${this.children?.length ?? 0}]`, task, this.worker);
+  }
+
+  addChild(copy: unknown): void {
+    if (this.settled)
+      throw new Error(`enqueue() came after task ${this.taskId} was settled: its children would be lost`);
+    this.children ??= [];
+    this.children.push(copy);
   }
 
   abort(reason: unknown): void {
@@ -114,7 +124,9 @@ export class RunningTask implements TaskContext {
     this.controller?.abort(reason);
   }
 
+  /** Sends the last report. Nothing is taken from the solver afterwards. */
   settle(): void {
     this.settled = true;
+    this.progress?.flush();
   }
 }

@@ -1,73 +1,74 @@
 import type { Solve } from '../contract/solver.js';
 import type { LeaseId } from '../contract/task.js';
 import { isThenable } from '../interop/is-thenable.js';
-import { encodeError } from '../wire/encode-error.js';
+import { decodeError } from '../wire/decode-error.js';
 import type { WorkerInit } from '../wire/handshake.js';
-import type { MemoryUse, TasksFrame } from '../wire/worker-frames.js';
+import { ThreadMemory } from '../wire/shared-memory.js';
+import { TaskClaims } from '../wire/task-claims.js';
+import type { TasksFrame } from '../wire/worker-frames.js';
 import { Backlog, type Batch } from './backlog.js';
-import { markBegun, markEnded, markNext } from './lease-state-writer.js';
-import { memoryGauge } from './memory-gauge.js';
+import { markBegun, markEnded } from './lease-state-writer.js';
 import { detectMultiResult } from './multi-result/detect-multi-result.js';
 import { MultiResultTasks } from './multi-result/multi-result-tasks.js';
-import { PartialResultBuffer } from './multi-result/partial-result-buffer.js';
-import { Outbox, type Post } from './outbox.js';
+import { Outbox } from './outbox.js';
 import { ProgressThrottle } from './progress-throttle.js';
 import { RunningTasks } from './running-tasks.js';
-import { TaskClock } from './task-clock.js';
 import { RunningTask, type TaskWorker } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
-import { unwrapTransfer } from './transfer.js';
 
 /** Longest time that a result waits for others, or a control frame for tasks, unless one task holds the thread longer. */
 const FLUSH_MS = 5;
 
-/** Whether a solver has returned a result that can be sent as it is. */
-const isSingleValue = (result: unknown): boolean =>
-  typeof result === 'object'
-    ? !isThenable(result) && !detectMultiResult(result) && !unwrapTransfer(result)
-    : typeof result !== 'function';
-
 /** Runs tasks in order of arrival, at most `concurrency` at a time, and puts their outcomes into the outbox. */
 export class TaskRunner {
-  readonly backlog: Backlog;
+  private readonly backlog = new Backlog();
   private readonly places: RunningTasks;
+  /** Undefined if no memory is shared. */
+  private readonly claims: TaskClaims | undefined;
   /** Waiting leases that were aborted, with the reason. They fail without being begun. */
   private readonly aborted = new Map<LeaseId, unknown>();
   private idle = true;
-  private flushedAt = 0;
+  /** When frames were last let in. */
+  private turnAt = 0;
   private resuming = false;
-  private isHalted = false;
+  /** No task begins before the frames that have arrived are read: they may abort it. */
+  private isYielding = false;
   /** Milliseconds to add to the time of this thread to get the time of the pool. */
   private readonly toPoolClock: number;
-  private readonly clock: TaskClock;
   private readonly solve: Solve<unknown, unknown>;
-  private readonly memory: (time: number) => MemoryUse | undefined;
   private readonly welcome: TaskWorker;
   private readonly env: ThreadEnv;
   private readonly outbox: Outbox;
-  private readonly parts: PartialResultBuffer;
   private readonly multiResults: MultiResultTasks;
   private readonly onIdle: () => void;
+  private readonly resume = (): void => this.pump();
 
-  constructor(solve: Solve<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, post: Post, onIdle: () => void) {
+  constructor(solve: Solve<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, onIdle: () => void) {
+    const shared = welcome.leaseFile ?? (welcome.shared && new ThreadMemory(welcome.shared));
     this.solve = solve;
+    this.env = env;
+    this.claims = shared && new TaskClaims(shared);
+    this.outbox = new Outbox(welcome, env, shared);
     this.welcome = {
       ...welcome,
-      openProgress: (lease) => new ProgressThrottle(env, (value) => post({ type: 'progress', lease, value })),
+      openProgress: (lease) => new ProgressThrottle(env, (value) => this.outbox.progress(lease, value)),
     };
-    this.backlog = new Backlog(welcome.claims, (lease) => this.aborted.delete(lease));
-    this.env = env;
-    this.memory = memoryGauge(welcome.reportsMemory, () => env.memory());
-    this.outbox = new Outbox(post, welcome.checkClones, env.toTable);
-    this.parts = new PartialResultBuffer(post, welcome.checkClones);
-    this.multiResults = new MultiResultTasks(env, this.parts, {
-      flushNow: () => this.flush(env.now()),
-      resumeLater: () => this.resumeLater(),
-      end: (task) => this.settle(() => this.end(task)),
-      fail: (task, error) => this.settle(() => this.fail(task, error)),
+    this.multiResults = new MultiResultTasks(env, {
+      part: (lease, index, value) => {
+        this.outbox.part(lease, index, value);
+        this.publish();
+      },
+      flushNow: () => this.outbox.flush(),
+      end: (task) => {
+        this.end(task);
+        this.publish();
+      },
+      fail: (task, error) => {
+        this.fail(task, error);
+        this.publish();
+      },
     });
     this.onIdle = onIdle;
-    this.clock = new TaskClock(() => env.now());
     this.toPoolClock = env.clockOrigin - welcome.clockOrigin;
     this.places = new RunningTasks(welcome.concurrency);
   }
@@ -78,10 +79,11 @@ export class TaskRunner {
 
   accept(frame: TasksFrame): void {
     this.backlog.add(frame);
+    if (frame.refusal) this.aborted.set(frame.first, decodeError(frame.refusal));
     if (this.idle) {
       this.idle = false;
-      this.flushedAt = this.env.now();
-      this.env.spinWait?.gotWork(this.flushedAt);
+      this.turnAt = this.env.now();
+      this.env.spinWait?.gotWork(this.turnAt);
     }
     this.pump();
   }
@@ -104,6 +106,11 @@ export class TaskRunner {
     for (const lease of this.backlog.leases(held)) this.aborted.set(lease, reason);
   }
 
+  /** Gives back up to `count` tasks that were not begun. */
+  giveBack(count: number): void {
+    this.returned(this.backlog.giveBack(count));
+  }
+
   /** The leases of the tasks that were begun and have not ended. */
   get running(): LeaseId[] {
     return this.places.all().map(({ lease }) => lease);
@@ -111,13 +118,8 @@ export class TaskRunner {
 
   /** Sends the buffered answers and drops the waiting tasks. A task begun now would be blamed for the end of the worker. */
   halt(): void {
-    this.isHalted = true;
     this.backlog.clear();
-    if (this.hasUnsent) this.flush(this.env.now());
-  }
-
-  private get hasUnsent(): boolean {
-    return !this.outbox.isEmpty || !this.parts.isEmpty;
+    this.outbox.flush();
   }
 
   /** Raises the credit of a task that gives several results. */
@@ -138,34 +140,36 @@ export class TaskRunner {
     else work();
   }
 
+  private returned(leases: LeaseId[]): void {
+    for (const lease of leases) this.aborted.delete(lease);
+    this.env.post({ type: 'returned', leases });
+  }
+
   /** Begins waiting tasks while there is a free place, and sends buffered answers from time to time. */
   private pump(): void {
-    let time = this.clock.read();
-    let frame: TasksFrame | undefined;
-    while (!this.places.isFull) {
-      const batch = this.backlog.next(this.clock.ahead);
-      if (!batch) break;
-      if (frame !== undefined && frame !== batch.frame) {
-        time = this.clock.read();
-        // The answers of a batch do not wait for the next batch.
-        if (this.hasUnsent) this.flush(time);
-      }
-      frame = batch.frame;
-      time = this.runNext(batch, time);
-      if (time - this.flushedAt > FLUSH_MS && !this.backlog.isEmpty) {
-        this.flush(time);
+    const { backlog, places, outbox } = this;
+    const { gate } = this.env;
+    if (this.idle || this.isYielding) return;
+    let time = this.env.now();
+    for (let batch = backlog.first; batch && !places.isFull; batch = backlog.first) {
+      if (gate?.isClosed) return gate.whenOpen(this.resume);
+      if (time - this.turnAt > FLUSH_MS) {
+        outbox.flush();
+        this.isYielding = true;
         return this.resumeLater();
       }
+      time = this.runNext(batch, time);
+      // The answers of a batch do not wait for the next batch.
+      if (backlog.first && backlog.first !== batch) time = outbox.flush();
     }
-    if (this.places.running > 0) this.resumeLater();
-    else this.becomeIdle(time);
+    if (places.running > 0) this.resumeLater();
+    else this.becomeIdle();
   }
 
   /** Sends the last answers and becomes idle: no task waits or runs. */
-  private becomeIdle(time: number): void {
+  private becomeIdle(): void {
     this.idle = true;
-    this.flush(time);
-    this.welcome.leaseFile?.clear();
+    const time = this.outbox.flush();
     this.env.spinWait?.becameIdle(time);
     this.onIdle();
   }
@@ -175,143 +179,91 @@ export class TaskRunner {
     if (this.resuming) return;
     this.resuming = true;
     this.env.later(() => {
-      this.resuming = false;
-      const isOver = this.places.running === 0 && this.backlog.isEmpty;
-      if (this.hasUnsent && !isOver) this.flush(this.env.now());
+      this.resuming = this.isYielding = false;
       if (this.idle) return;
-      if (this.places.running === 0 || (!this.backlog.isEmpty && !this.places.isFull)) this.pump();
+      this.turnAt = this.outbox.flush();
+      if (this.places.running === 0 || (this.backlog.first && !this.places.isFull)) this.pump();
     });
   }
 
-  /** Sends all buffered answers. Partial results are sent before the outcomes of their tasks. */
-  private flush(time: number): void {
-    const refused = this.parts.flush();
-    if (refused) for (const [lease, error] of refused) this.refuse(lease, error);
-    if (!this.outbox.isEmpty) this.outbox.flush(this.idle, this.memory(time));
-    this.flushedAt = time;
-  }
-
-  /** Fails a task because one of its results cannot be cloned. */
-  private refuse(lease: LeaseId, error: unknown): void {
-    if (!this.outbox.failBufferedEnd(lease, encodeError(error))) this.multiResults.giveUp(lease, error);
-  }
-
-  /** Runs the next task, or a group of tiny ones. Returns the time when the last one ends or first waits. */
-  private runNext(batch: Batch, startedAt: number): number {
-    const { frame, at } = batch;
-    const lease = frame.first + at;
-    if (this.aborted.size > 0 && this.aborted.has(lease)) {
-      this.backlog.begun(batch);
-      this.outbox.failure(lease, encodeError(this.aborted.get(lease)), 0, frame.timed);
-      this.aborted.delete(lease);
+  /** Runs the next task. Returns the time when it ends or first waits. */
+  private runNext({ frame, at }: Batch, startedAt: number): number {
+    const { backlog, places, welcome } = this;
+    const task = new RunningTask(frame, at, welcome, places.free, startedAt);
+    const { lease } = task;
+    // In a process, the claim also saves these two.
+    this.outbox.publish();
+    markBegun(welcome.block, task.place, lease, startedAt + this.toPoolClock);
+    if (this.claims?.claim(lease) === false && !frame.isMoved) {
+      markEnded(welcome.block, task.place);
+      this.returned(backlog.dropFirst());
       return startedAt;
     }
-    const place = this.beginAt(frame, at, startedAt);
-    const isGroup = !frame.timed && !frame.skips && this.aborted.size === 0;
-    let task: RunningTask | undefined;
+    const value = backlog.take();
+    places.enter(task);
     try {
-      const result = this.solveInRow(
-        batch,
-        isGroup ? Math.min(batch.claimed, at + this.clock.ahead) : at + 1,
-        place,
-        startedAt,
-      );
-      const last = this.places.at(place);
-      task = last;
-      this.clock.skip(last.lease - lease);
-      if (isThenable(result)) {
-        Promise.resolve(result).then(
-          (settled) => this.settleAndPump(() => this.succeed(last, settled)),
-          (error) => this.settleAndPump(() => this.fail(last, error)),
-        );
-        return this.clock.restart();
-      }
-      return this.succeed(task, result);
-    } catch (error) {
-      return this.fail(task ?? this.places.at(place), error);
-    }
-  }
-
-  /**
-   * Solves the tasks of a batch before position `end`, as long as each just returns a value. The last one keeps its
-   * place, and what it has returned or thrown is left to the caller. This loop is all that a tiny task costs.
-   */
-  private solveInRow(batch: Batch, end: number, place: number, startedAt: number): unknown {
-    const { frame } = batch;
-    const { values } = frame;
-    const { welcome, places } = this;
-    for (let { at } = batch; ; at++) {
-      const value = values[at];
-      // The batch drops the value, so that a large task can be freed while the others run.
-      values[at] = undefined;
-      const task = new RunningTask(frame, at, welcome, place, startedAt);
-      places.put(task);
-      this.backlog.begun(batch);
+      if (this.aborted.size > 0) this.refuseAborted(lease);
       const result = this.solve(value, task);
-      if (at + 1 >= end || task.children || task.progress || this.isHalted || !isSingleValue(result)) return result;
-      task.settle();
-      this.outbox.untimedResult(task.lease, result);
-      markNext(welcome.block, place, task.lease + 1);
+      if (!isThenable(result)) return this.succeed(task, result);
+      this.env.gate?.close();
+      Promise.resolve(result).then(
+        (settled) => this.settleAndPump(() => this.succeed(task, settled)),
+        (error) => this.settleAndPump(() => this.fail(task, error)),
+      );
+      return this.env.now();
+    } catch (error) {
+      return this.fail(task, error);
     }
   }
 
-  private settleAndPump(settle: () => number): void {
-    this.settle(settle);
+  private refuseAborted(lease: LeaseId): void {
+    const reason = this.aborted.get(lease);
+    if (this.aborted.delete(lease)) throw reason;
+  }
+
+  /** Settles a task that has waited, and goes on. */
+  private settleAndPump(settle: () => void): void {
+    settle();
+    if (this.places.running > 0) {
+      this.publish();
+      this.env.gate?.close();
+    }
     this.pump();
   }
 
-  /** Settles a task that has waited. The clock is read first, because its last reading is old. */
-  private settle(settle: () => number): void {
-    this.clock.read();
-    settle();
-    this.clock.restart();
+  /** For an entry that is added while other code may run before the next task. */
+  private publish(): void {
+    this.outbox.publish();
+    this.welcome.leaseFile?.save();
+    this.resumeLater();
   }
 
   private succeed(task: RunningTask, result: unknown): number {
     const results = detectMultiResult(result);
     if (results) {
       this.inTask(task, () => this.multiResults.begin(task, results));
-      return this.clock.restart();
+      return this.env.now();
     }
     // An earlier attempt gave several results, and this one was among them.
     if (task.skip > 0) return this.end(task);
-    const unsent = task.progress?.flush();
-    if (unsent) return this.fail(task, unsent.error);
-    const time = this.release(task);
-    const moved = unwrapTransfer(result);
-    const { lease, timed, children, startedAt } = task;
-    this.outbox.result(lease, moved ? moved.value : result, time - startedAt, timed, children, moved?.list);
-    return time;
+    task.settle();
+    return this.leave(task, this.outbox.result(task, result));
   }
 
   private end(task: RunningTask): number {
-    const unsent = task.progress?.flush();
-    if (unsent) return this.fail(task, unsent.error);
-    const time = this.release(task);
-    this.outbox.end(task.lease, time - task.startedAt, task.timed, task.children);
-    return time;
+    task.settle();
+    return this.leave(task, this.outbox.end(task));
   }
 
   private fail(task: RunningTask, error: unknown): number {
-    task.progress?.flush();
-    const time = this.release(task);
-    this.outbox.failure(task.lease, encodeError(error), time - task.startedAt, task.timed);
-    return time;
-  }
-
-  /** Takes a place for a task, and records that the task begins. */
-  private beginAt(frame: TasksFrame, at: number, startedAt: number): number {
-    const place = this.places.reserve();
-    markBegun(this.welcome.block, place, frame.first + at, startedAt + this.toPoolClock);
-    this.welcome.leaseFile?.begin(place, frame, at, this.clock.ahead);
-    return place;
-  }
-
-  private release(task: RunningTask): number {
     task.settle();
+    return this.leave(task, this.outbox.failure(task, error));
+  }
+
+  /** Frees the place of a task, but only after its outcome is written: to copy it may end the worker. Returns `time`. */
+  private leave(task: RunningTask, time: number): number {
     this.places.leave(task);
     markEnded(this.welcome.block, task.place);
-    this.welcome.leaseFile?.end(this.places.running);
-    return this.clock.tick(task.timed);
+    return time;
   }
 }

@@ -1,14 +1,16 @@
 import type { TaskContext } from '../contract/solver.js';
+import type { TransferList } from '../contract/transfer-list.js';
 import type { SpinWait } from '../runtime/spin-wait.js';
-import type { ToTable } from '../wire/record-table.js';
-import type { MemoryUse } from '../wire/worker-frames.js';
-import type { Post } from './outbox.js';
+import type { Packed } from '../wire/value-format.js';
+import type { MemoryUse, UpFrame } from '../wire/worker-frames.js';
+import type { MicrotaskGate } from './microtask-gate.js';
 
 /** What the worker runtime needs from its thread. */
 export interface ThreadEnv {
-  readonly post: Post;
-  /** Undefined if records cannot travel as tables. */
-  readonly toTable?: ToTable | undefined;
+  /** Sends a frame, or the content of the outbox. */
+  readonly post: (message: UpFrame | Packed, transfer?: TransferList) => void;
+  /** Undefined if no other task can run in this thread while one waits. */
+  readonly gate?: MicrotaskGate | undefined;
   /** Where `now()` began, in ms of a clock that all threads share. */
   readonly clockOrigin: number;
   /** Keeps the thread awake between tasks when that pays off; undefined in browsers. */

@@ -1,4 +1,7 @@
 import type { TransferList } from '../contract/transfer-list.js';
+import type { CloneRoot } from '../wire/clone-error.js';
+import { pack, snapshot, toMove, unpack } from '../wire/pack-values.js';
+import type { CloneRules } from '../wire/value-format.js';
 
 /** Marks a wrapper. It is the same symbol in each copy of this library, because a worker file may load another one than the pool. */
 const TRANSFER = Symbol.for('rearguard.transfer');
@@ -13,7 +16,8 @@ interface WithTransfer {
  * Marks a result, or a task of `exposeScheduler`, so that parts of it move to the main thread instead of being copied.
  *
  * @param value - the result or the task.
- * @param list - the objects to transfer: array buffers, ports or streams. They are unusable in the worker afterwards.
+ * @param list - the objects to transfer: array buffers, ports or streams. Do not use them afterwards. Moving is a wish: buffers
+ * below 128 KiB are copied, and so is everything that leaves a process.
  * @returns a wrapper around `value`. The solver must return it, or the scheduler yield it, directly. It has the type of `value`, so the result type does not change.
  * @example
  * {@includeCode ../../examples/guides/invert.worker.ts}
@@ -25,4 +29,18 @@ export function transfer<T>(value: T, list: TransferList): T {
 /** The wrapper made by `transfer`; undefined for any other value. */
 export function unwrapTransfer(result: unknown): { readonly value: unknown; readonly list: TransferList } | undefined {
   return (result as Partial<WithTransfer> | null | undefined)?.[TRANSFER] ? (result as WithTransfer) : undefined;
+}
+
+/** Like `snapshot`, for a result that may be wrapped by `transfer`. What it moves is taken now, and stays wrapped. */
+export function snapshotResult(root: CloneRoot, result: unknown, rules: CloneRules): unknown {
+  const { value, list } = unwrapTransfer(result) ?? { value: result };
+  const moved = rules.remote ? undefined : toMove(list);
+  if (!moved) return snapshot(root, value, rules);
+  try {
+    const [message, taken] = structuredClone([pack(value, rules, moved), moved] as const, { transfer: moved as never });
+    return transfer(unpack(message), taken);
+  } catch {
+    // What cannot be moved is copied. What cannot be copied either is named by that.
+    return snapshot(root, value, rules);
+  }
 }

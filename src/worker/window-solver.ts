@@ -3,9 +3,11 @@ import type { SolverHooks, SolverModule } from '../contract/solver.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import { isThenable } from '../interop/is-thenable.js';
 import { encodeError } from '../wire/encode-error.js';
+import { snapshot, toMove } from '../wire/pack-values.js';
+import type { CloneRules } from '../wire/value-format.js';
 import type { WindowAnswer } from '../wire/worker-frames.js';
 import type { RunningTask } from './task-context.js';
-import { transfer, unwrapTransfer } from './transfer.js';
+import { snapshotResult, transfer, unwrapTransfer } from './transfer.js';
 
 /** Adapts a batch solver to the runtime of a worker, to which a window is one task with one result. */
 export function windowSolver<T, R>(
@@ -18,13 +20,15 @@ export function windowSolver<T, R>(
     offer: 'batch',
     solve(tasks, context) {
       const window = context as RunningTask;
-      // The solver may change its array.
+      const rules = window.worker;
       const count = (tasks as T[]).length;
-      const results = solveBatch(tasks as T[], batchContext(window, count));
-      const answer = (given: unknown) =>
-        Array.isArray(given) && given.some(isThenable)
-          ? Promise.all(given.map(resultOrError)).then((settled) => answerOf(settled, count))
-          : answerOf(given, count);
+      // The window has travelled as one value, but its tasks share nothing.
+      const own = (tasks as T[]).map((task) => snapshot('task', task, {}) as T);
+      const results = solveBatch(own, batchContext(window, count));
+      const answer = (given: unknown) => {
+        const entries = entriesOf(given, count, rules);
+        return entries.some(isThenable) ? Promise.all(entries).then(answerOf) : answerOf(entries as Entry[]);
+      };
       return isThenable(results) ? Promise.resolve(results).then(answer) : answer(results);
     },
   };
@@ -45,38 +49,65 @@ function batchContext(window: RunningTask, count: number): BatchContext & Pick<R
     taskIds: typeof ids === 'number' ? Array.from({ length: count }, (_, at) => ids + at) : ids,
     attempts: attempts ?? new Array<number>(count).fill(1),
     enqueue(task, parent) {
-      if (Number.isInteger(parent) && parent >= 0 && parent < count) return window.enqueue([parent, task]);
+      if (Number.isInteger(parent) && parent >= 0 && parent < count)
+        return window.addChild([parent, window.copyChild(task)]);
       throw new RangeError(`enqueue(task, parent): parent must be a position from 0 to ${count - 1}: got ${parent}`);
     },
   };
 }
 
-/** Awaits the result of one task, as `tasks.map(async …)` returns it. If it rejects, only that task fails. */
-const resultOrError = (result: unknown): Promise<unknown> =>
-  Promise.resolve(result).catch((cause) => (isError(cause) ? cause : new Error('the task was rejected', { cause })));
+/** The outcome of one task of a window, as it was when it was handed over. */
+interface Entry {
+  readonly value: unknown;
+  readonly isFailed: boolean;
+  readonly moved: TransferList;
+}
 
-function answerOf(results: unknown, count: number): WindowAnswer {
+/** Copies the results. One that is a promise, as `tasks.map(async …)` returns it, is copied when it settles. */
+function entriesOf(results: unknown, count: number, rules: CloneRules): (Entry | Promise<Entry>)[] {
   if (!Array.isArray(results) || results.length !== count) {
     const got = Array.isArray(results) ? `one of length ${results.length}` : typeof results;
     const error = new TypeError(
       `a batch solver must return an array of length ${count}, one result for each task: got ${got}`,
     );
     // Not thrown: the solver has done its work, and would do it again one by one.
-    return answerOf(new Array<Error>(count).fill(error), count);
+    return new Array<Entry>(count).fill(failureOf(error, rules));
   }
-  const failed: number[] = [];
-  const lists: TransferList[] = [];
-  const values = Array.from(results, (result: unknown, at) => {
-    if (isError(result)) {
-      failed.push(at);
-      return encodeError(result);
+  // Results may be views of one buffer. That is moved only if no other result needs it, or may yet.
+  const moved = results.flatMap((result) => toMove(unwrapTransfer(result)?.list) ?? []);
+  const movesBuffers = new Set(moved).size === moved.length && !results.some(isThenable);
+  const entryOf = (result: unknown): Entry => {
+    if (isError(result)) return failureOf(result, rules);
+    const { value, list = [] } = unwrapTransfer(result) ?? { value: result };
+    try {
+      const wanted = transfer(value, movesBuffers ? list : list.filter((item) => !('byteLength' in item)));
+      const copy = snapshotResult('result', wanted, rules);
+      const wrapped = unwrapTransfer(copy);
+      return { value: wrapped ? wrapped.value : copy, isFailed: false, moved: wrapped?.list ?? [] };
+    } catch (error) {
+      return failureOf(error, rules);
     }
-    const moved = unwrapTransfer(result);
-    if (moved) lists.push(moved.list);
-    return moved ? moved.value : result;
-  });
-  // Results may be views of one buffer, which must be listed only once.
-  return transfer(failed.length > 0 ? { values, failed } : values, [...new Set(lists.flat())]);
+  };
+  const rejected = (cause: unknown): Entry =>
+    failureOf(isError(cause) ? cause : new Error('the task was rejected', { cause }), rules);
+  return Array.from(results, (result) =>
+    isThenable(result) ? Promise.resolve(result).then(entryOf, rejected) : entryOf(result),
+  );
+}
+
+const failureOf = (error: unknown, { remote }: CloneRules): Entry => ({
+  value: encodeError(error, (value) => snapshot('error', value, { remote })),
+  isFailed: true,
+  moved: [],
+});
+
+function answerOf(entries: readonly Entry[]): WindowAnswer {
+  const values = entries.map(({ value }) => value);
+  const failed = entries.flatMap(({ isFailed }, at) => (isFailed ? at : []));
+  return transfer(
+    failed.length > 0 ? { values, failed } : values,
+    entries.flatMap(({ moved }) => moved),
+  );
 }
 
 /** The tag also finds errors of another realm, such as those of Node's own modules under Jest. */

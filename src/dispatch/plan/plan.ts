@@ -14,6 +14,7 @@ import { expireOld } from './model/rate-limiter.js';
 import { updateTotals } from './model/running-totals.js';
 import { newWorkerLedger } from './model/worker-ledger.js';
 import { assign, isRateLimited, prefetch, replenish } from './rules/assign.js';
+import { revokeOverdue } from './rules/overdue-tasks.js';
 import { preemptForHead, preemptTask } from './rules/preempt-for-ordered-head.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
 import { advanceRouting, finishRouting } from './rules/routing.js';
@@ -65,7 +66,8 @@ function assignBatches(state: PlanState, commands: Command[]): number | undefine
   if (distributeLeftoverCredit(state, feedsWithRoom, commands)) heldUntil = assignAgain(state, commands);
   if (preemptForHead(state, 'queued', commands)) heldUntil = assignAgain(state, commands);
   prefetch(state, commands);
-  return earliest(heldUntil, stealWork(state, commands));
+  heldUntil = earliest(heldUntil, stealWork(state, commands));
+  return earliest(heldUntil, revokeOverdue(state, commands));
 }
 
 /** Assigns tasks again after a change that may allow more of them to be handed out. */

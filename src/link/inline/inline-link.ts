@@ -4,8 +4,10 @@ import type { LinkFault } from '../../contract/link-fault.js';
 import type { SolverModule } from '../../contract/solver.js';
 import type { LeaseId } from '../../contract/task.js';
 import type { TransferList } from '../../contract/transfer-list.js';
+import { AnswerReader } from '../../wire/answer-codec.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
-import { createBatchClaims, RevocableBatches, sendRevocable } from '../../wire/shared-batch-claims.js';
+import { packDown, unpackDown } from '../../wire/frame-codec.js';
+import { detach, snapshot } from '../../wire/pack-values.js';
 import {
   createLeaseBlock,
   type LeaseBlock,
@@ -13,7 +15,12 @@ import {
   type RunningLease,
   runningLeases,
 } from '../../wire/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../wire/shared-memory.js';
+import { RevocableTasks } from '../../wire/task-claims.js';
+import { isPacked, type Packed } from '../../wire/value-format.js';
+import { ValueWriter } from '../../wire/value-writer.js';
 import type { DownFrame, UpFrame } from '../../wire/worker-frames.js';
+import { MicrotaskGate } from '../../worker/microtask-gate.js';
 import { SolverRuntime } from '../../worker/solver-runtime.js';
 import type { Link, LinkEvents, Loss, OpenLink } from '../link.js';
 import { REFUSED, refuseWorkers } from './refuse-worker-results.js';
@@ -37,7 +44,9 @@ export interface InlineLinkConfig {
  * run on the caller's thread: a solver that blocks, blocks everything.
  */
 export function inlineLinks(config: InlineLinkConfig): OpenLink {
-  return (id, events) => new InlineLink(id, events, config);
+  // The workers share the state of their solver, so they share the gate. A result is seen after two microtasks.
+  const gate = new MicrotaskGate((work) => soon(() => soon(() => soon(work))));
+  return (id, events) => new InlineLink(id, events, config, gate);
 }
 
 /** Creates the links of an inline worker. */
@@ -54,7 +63,9 @@ class InlineLink implements Link {
   private resolveGone: () => void = () => undefined;
   private readonly whenGone: Promise<void>;
   private readonly block: LeaseBlock | undefined;
-  private readonly batches: RevocableBatches | undefined;
+  private readonly revocable: RevocableTasks | undefined;
+  private readonly writer: ValueWriter;
+  private readonly answers = new AnswerReader();
   /**
    * A thread has no async context of the caller. Without a thread, the runtime runs in the context in which the worker
    * was started.
@@ -65,14 +76,15 @@ class InlineLink implements Link {
   private readonly runtime: SolverRuntime;
   private readonly events: LinkEvents;
 
-  constructor(id: number, events: LinkEvents, config: InlineLinkConfig) {
+  constructor(id: number, events: LinkEvents, config: InlineLinkConfig, gate: MicrotaskGate) {
     const { module, concurrency, setupData, clock = asyncScheduler, faults = [] } = config;
     const { reportsMemory = false, checkClones = false } = config;
     this.id = id;
     this.events = events;
     this.block = createLeaseBlock(concurrency);
-    const batchClaims = createBatchClaims();
-    this.batches = batchClaims && new RevocableBatches(batchClaims);
+    const shared = createSharedBuffer();
+    this.revocable = shared && new RevocableTasks(new ThreadMemory(shared));
+    this.writer = new ValueWriter({ checkClones });
     this.whenGone = new Promise((resolve) => {
       this.resolveGone = resolve;
     });
@@ -93,15 +105,16 @@ class InlineLink implements Link {
       {
         workerId: id,
         concurrency,
-        setupData: structuredClone(setupData),
+        setupData: snapshot('setupData', setupData, {}),
         block: this.block,
-        claims: batchClaims,
+        shared,
         clockOrigin: 0,
         reportsMemory,
         checkClones,
       },
       {
-        post: (frame, transfer) => this.post(frame, transfer),
+        post: (message, transfer) => this.post(message, transfer),
+        gate,
         clockOrigin: 0,
         now: () => clock.now(),
         // All workers share one heap, so its size says nothing about one of them.
@@ -123,7 +136,8 @@ class InlineLink implements Link {
 
   send(frame: DownFrame, transfer?: TransferList): void {
     if (this.phase === 'gone') return;
-    const copy = this.cloned(frame, transfer);
+    const copy = unpackDown(detach(packDown(frame, this.writer, transfer), transfer));
+    if (frame.type === 'tasks' && !transfer) this.revocable?.add(frame.first, frame.values.length);
     if (frame.type === 'abort') markAborted(this.block, frame.leases);
     if (frame.type === 'stop' && frame.abort) markAborted(this.block);
     const { crash, times, ms } = this.down.next();
@@ -133,7 +147,7 @@ class InlineLink implements Link {
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {
-    if (this.batches) return this.dead ? [] : this.batches.revokeUnstarted(count);
+    if (this.revocable) return this.dead ? [] : this.revocable.revoke(count);
     this.send({ type: 'return', count });
     return undefined;
   }
@@ -152,20 +166,17 @@ class InlineLink implements Link {
     return this.dead ? this.runningAtEnd : runningLeases(this.block);
   }
 
-  private cloned(frame: DownFrame, transfer: TransferList | undefined): DownFrame {
-    if (frame.type !== 'tasks' || transfer?.length) return clone(frame, transfer);
-    let copy: DownFrame = frame;
-    sendRevocable(frame, this.batches, (revocable) => {
-      copy = clone(revocable, undefined);
-    });
-    return copy;
+  private post(message: UpFrame | Packed, transfer: TransferList | undefined): void {
+    for (const frame of this.framesOf(detach(message, transfer))) {
+      const { crash, times, ms } = this.up.next();
+      if (crash) return this.crash();
+      for (const each of copies(frame, times)) this.up.deliverLater(() => this.receive(each), ms);
+    }
   }
 
-  private post(frame: UpFrame, transfer: TransferList | undefined): void {
-    const copy = clone(frame, transfer);
-    const { crash, times, ms } = this.up.next();
-    if (crash) return this.crash();
-    for (const each of copies(copy, times)) this.up.deliverLater(() => this.receive(each), ms);
+  private framesOf(message: UpFrame | Packed): UpFrame[] {
+    if (isPacked(message)) return this.answers.receive(message);
+    return message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : [message];
   }
 
   private receive(frame: UpFrame): void {
@@ -214,10 +225,6 @@ class InlineLink implements Link {
     const why = failure ?? { reason: 'went away', cause: undefined };
     this.events.lost({ ...why, exitCode: undefined, atStart: phase === 'starting', forced: false });
   }
-}
-
-function clone<F>(frame: F, transfer: TransferList | undefined): F {
-  return structuredClone(frame, { transfer: [...(transfer ?? [])] as never });
 }
 
 /** Returns one copy of a frame for each time that it arrives. */

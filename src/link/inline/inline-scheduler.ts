@@ -1,7 +1,8 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { captureContext } from '#platform';
 import type { MakeTasks } from '../../contract/thread-scheduler.js';
-import type { SchedulerDownFrame } from '../../wire/scheduler-frames.js';
+import { detach, snapshot } from '../../wire/pack-values.js';
+import { readSchedulerFrame, type SchedulerDownFrame } from '../../wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../../worker/scheduler/scheduler-runtime.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
 import { soon } from './simulated-channel.js';
@@ -30,9 +31,9 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
     events.gone('went away', undefined);
   };
   const inContext = captureContext();
-  const runtime = new SchedulerRuntime(tasks, structuredClone(data), {
-    post(frame, transfer = []) {
-      const copy = structuredClone(frame, { transfer: [...transfer] as never });
+  const runtime = new SchedulerRuntime(tasks, snapshot('data', data, {}), {
+    post(message, transfer) {
+      const copy = readSchedulerFrame(detach(message, transfer));
       soon(() => isGone || events.frame(copy));
     },
     checkClones,

@@ -14,7 +14,16 @@ const NOT_LOADED = 'could not be started (its runtime was not loaded)';
  * only threads never loads it. Frames that are sent earlier are kept.
  */
 export function inlineLinks(config: InlineLinkConfig): OpenLink {
-  return (id, events) => new LazyLink(id, events, config);
+  let loaded: Promise<OpenLink> | undefined;
+  const load = async (): Promise<OpenLink> => (await import('./eager-inline.js')).inlineLinks(config);
+  return (id, events) => {
+    loaded ??= load();
+    // The next worker tries again.
+    loaded.catch(() => {
+      loaded = undefined;
+    });
+    return new LazyLink(id, events, loaded);
+  };
 }
 
 /** Starts a `fromThread` scheduler that is not a thread. Its runtime is loaded when it is first needed. */
@@ -35,10 +44,10 @@ class LazyLink implements Link {
   private readonly pendingFrames: DownFrame[] = [];
   private readonly loadedLink: Promise<Link | undefined>;
 
-  constructor(id: number, events: LinkEvents, config: InlineLinkConfig) {
+  constructor(id: number, events: LinkEvents, loaded: Promise<OpenLink>) {
     this.id = id;
-    this.loadedLink = import('./eager-inline.js').then(
-      (runtime) => this.linkLoaded(runtime.inlineLinks(config)(id, events)),
+    this.loadedLink = loaded.then(
+      (open) => this.linkLoaded(open(id, events)),
       (cause: unknown) => {
         events.lost({ reason: NOT_LOADED, cause, exitCode: undefined, atStart: true, forced: false });
         return undefined;
@@ -48,8 +57,8 @@ class LazyLink implements Link {
 
   send(frame: DownFrame, transfer?: TransferList): void {
     if (this.link) this.link.send(frame, transfer);
-    // Clone now: an error must be thrown here, and later changes must not reach the worker.
-    else this.pendingFrames.push(structuredClone(frame, { transfer: [...(transfer ?? [])] as never }));
+    // No task comes before the worker is ready, and the message of a broadcast is a copy already.
+    else this.pendingFrames.push(frame);
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {

@@ -1,7 +1,8 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import type { SourceStartOptions } from '../../contract/source.js';
 import type { WorkerSource } from '../../runtime/platform-types.js';
-import type { SchedulerDownFrame, SchedulerUpFrame } from '../../wire/scheduler-frames.js';
+import { pack } from '../../wire/pack-values.js';
+import { readSchedulerFrame, type SchedulerDownFrame } from '../../wire/scheduler-frames.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
 import { reasonOf } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';
@@ -19,17 +20,18 @@ export interface SchedulerThreadConfig extends SourceStartOptions {
 export function schedulerThread(config: SchedulerThreadConfig, events: SchedulerThreadEvents): SchedulerThread {
   const { source, data, startTimeout, stopTimeout, clock, checkClones = false } = config;
   let stopTimer: Subscription | undefined;
-  const handle = new ThreadHandle<SchedulerDownFrame, SchedulerUpFrame>(
+  const handle = new ThreadHandle<SchedulerDownFrame, unknown>(
     {
       source,
       thread: { name: 'rearguard scheduler' },
       startTimeout,
       clock,
       call: 'exposeScheduler',
-      connect: (control, port) => control.schedule(port, data, checkClones),
+      connect: (control, port) => control.schedule(port, pack(data), checkClones),
     },
     {
-      frame(frame) {
+      frame(message) {
+        const frame = readSchedulerFrame(message);
         if (frame.type === 'ready' && !handle.ready()) return;
         if (frame.type === 'ended' || frame.type === 'released') {
           stopTimer?.unsubscribe();

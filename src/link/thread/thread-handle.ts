@@ -56,6 +56,8 @@ export interface ThreadHandleConfig {
 /** What a thread reports, but never before the constructor of its handle has returned. */
 export interface ThreadHandleEvents<Up> {
   frame(frame: Up): void;
+  /** The thread has ended, and its last frame was reported. `gone` follows. */
+  drained?(): void;
   /** The thread is gone. All frames that it had sent were reported before. Nothing follows. */
   gone(end: ThreadEnd): void;
 }
@@ -178,11 +180,6 @@ export class ThreadHandle<Down, Up> {
     this.port.keepProcessAlive(keepsProcessAlive);
   }
 
-  /** See `Link.poll`. */
-  poll(): void {
-    if (this.phase === 'ready') this.port.poll?.();
-  }
-
   /** See `Link.profile`. */
   async profile(ms: number): Promise<string | undefined> {
     return this.thread?.profile?.(ms);
@@ -261,6 +258,7 @@ export class ThreadHandle<Down, Up> {
     if (this.phase === 'gone') return;
     // A thread that exits in the middle of its work has often sent more than was received so far.
     this.port.drain();
+    if (!this.isDeaf) this.events.drained?.();
     const { atStart } = this;
     if (!this.portSent) this.recordFailure(exitedBeforeReady({ exitCode, killed }, this.file));
     const asked = this.terminated || this.phase === 'leaving';

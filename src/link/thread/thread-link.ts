@@ -9,12 +9,12 @@ import type {
   ThreadOptions,
   WorkerSource,
 } from '../../runtime/platform-types.js';
+import { AnswerReader } from '../../wire/answer-codec.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
-import { packDown, unpackUp } from '../../wire/frame-codec.js';
+import { packDown } from '../../wire/frame-codec.js';
 import type { WorkerInit } from '../../wire/handshake.js';
-import { createBatchClaims, RevocableBatches, sendRevocable } from '../../wire/shared-batch-claims.js';
+import { pack } from '../../wire/pack-values.js';
 import {
-  answersSeveral,
   createLeaseBlock,
   type LeaseBlock,
   markAborted,
@@ -22,13 +22,17 @@ import {
   runningLeases,
   tagOf,
 } from '../../wire/shared-lease-state.js';
+import { createSharedBuffer, type SharedMemory, ThreadMemory } from '../../wire/shared-memory.js';
+import { RevocableTasks } from '../../wire/task-claims.js';
+import { isPacked } from '../../wire/value-format.js';
+import { ValueWriter } from '../../wire/value-writer.js';
 import type { DownFrame, UpFrame } from '../../wire/worker-frames.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import { lossOf, type ThreadEnd } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';
 
 /** What all workers of a pool are told in the same words. */
-type Instructions = Omit<WorkerInit, 'workerId' | 'block' | 'claims' | 'clockOrigin'>;
+type Instructions = Omit<WorkerInit, 'workerId' | 'block' | 'shared' | 'clockOrigin'>;
 
 export interface ThreadLinkConfig extends Instructions {
   readonly source: WorkerSource;
@@ -42,34 +46,42 @@ export interface ThreadLinkConfig extends Instructions {
 
 /** Creates links to real threads. */
 export function threadLinks(config: ThreadLinkConfig): OpenLink {
-  return (id, events) => new ThreadLink(id, events, config);
+  const packed = { ...config, setupData: pack(config.setupData) };
+  const writer = new ValueWriter(config, new Uint8Array(65_536));
+  return (id, events) => new ThreadLink(id, events, packed, writer);
 }
 
 class ThreadLink implements Link {
   readonly id: number;
   private readonly handle: ThreadHandle<unknown, unknown>;
-  private readonly batches: RevocableBatches | undefined;
+  private readonly writer: ValueWriter;
+  private readonly answers = new AnswerReader();
+  /** These three are undefined if no memory is shared. */
+  private readonly shared: SharedMemory | undefined;
+  private readonly revocable: RevocableTasks | undefined;
   private readonly block: LeaseBlock | undefined;
-  /** Holds the block of a process. */
+  /** Stands for the memory and the block of a process. */
   private readonly leaseFile: LinkLeaseFile | undefined;
   private readonly events: LinkEvents;
   /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
   private lastRunning: readonly RunningLease[] | undefined;
 
-  constructor(id: number, events: LinkEvents, config: ThreadLinkConfig) {
+  constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter) {
     const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
     this.id = id;
     this.events = events;
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
-    this.block = this.leaseFile?.block ?? createLeaseBlock(instructions.concurrency);
-    const batchClaims = carrier ? undefined : createBatchClaims();
-    this.batches = batchClaims && new RevocableBatches(batchClaims);
+    this.writer = writer;
+    this.block = carrier ? undefined : createLeaseBlock(instructions.concurrency);
+    const shared = carrier ? undefined : createSharedBuffer();
+    this.shared = this.leaseFile ?? (shared && new ThreadMemory(shared));
+    this.revocable = this.shared && new RevocableTasks(this.shared);
     const welcome: WorkerInit = {
       ...instructions,
       workerId: id,
       block: this.block,
-      claims: batchClaims,
+      shared,
       clockOrigin: clockOrigin(),
     };
     this.handle = new ThreadHandle(
@@ -81,21 +93,25 @@ class ThreadLink implements Link {
         call: 'exposeSolver',
         connect: async (control, port) => warnOfLowerLimit(thread, await control.connect(port, welcome)),
       },
-      { frame: (message) => this.receive(unpackUp(message)), gone: (end) => this.gone(end) },
+      {
+        frame: (message) => this.receive(message),
+        drained: () => this.report(this.shared && this.answers.collect(this.shared, true)),
+        gone: (end) => this.gone(end),
+      },
     );
   }
 
   send(frame: DownFrame, transfer?: TransferList): void {
     if (this.handle.isGone) return;
-    if (frame.type === 'abort') markAborted(this.block, frame.leases);
-    else if (frame.type === 'stop' && frame.abort) markAborted(this.block);
-    if (frame.type === 'tasks' && !transfer?.length)
-      sendRevocable(frame, this.batches, (revocable) => this.handle.post(packDown(revocable), frame.copies));
-    else this.handle.post(packDown(frame), transfer);
+    if (frame.type === 'abort') this.markAborted(frame.leases);
+    else if (frame.type === 'stop' && frame.abort) this.markAborted();
+    const isRevocable = frame.type === 'tasks' && !transfer;
+    this.handle.post(packDown(frame, this.writer, transfer), isRevocable ? frame.copies : transfer);
+    if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {
-    if (this.batches) return this.batches.revokeUnstarted(count);
+    if (this.revocable) return this.revocable.revoke(count);
     this.handle.post({ type: 'return', count });
     return undefined;
   }
@@ -109,8 +125,8 @@ class ThreadLink implements Link {
     this.handle.keepProcessAlive(keepsProcessAlive);
   }
 
-  poll(): void {
-    this.handle.poll();
+  collect(): void {
+    if (this.shared && !this.handle.isGone) this.report(this.answers.collect(this.shared, false));
   }
 
   running(): readonly RunningLease[] | undefined {
@@ -121,7 +137,19 @@ class ThreadLink implements Link {
     return this.handle.profile(ms);
   }
 
-  private receive(frame: UpFrame): void {
+  private markAborted(leases?: readonly LeaseId[]): void {
+    if (this.leaseFile) this.leaseFile.abort(leases);
+    else markAborted(this.block, leases);
+  }
+
+  private report(frames: readonly UpFrame[] = []): void {
+    for (const frame of frames) this.events.frame(frame);
+  }
+
+  private receive(message: unknown): void {
+    if (isPacked(message)) return this.report(this.answers.receive(message));
+    const frame = message as UpFrame;
+    if (frame.type === 'returned' && this.revocable) return this.report(this.revocable.returned(frame.leases));
     if (frame.type === 'failed') {
       const hook = this.handle.isStarting ? 'setup' : 'onBroadcast';
       return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });
@@ -133,7 +161,7 @@ class ThreadLink implements Link {
 
   /** Keeps a worker that ends from beginning tasks that others will run: Chromium stops a terminated thread up to two seconds later. */
   private revokeAll(): void {
-    this.batches?.revokeUnstarted(Number.POSITIVE_INFINITY);
+    this.revocable?.revoke(Number.POSITIVE_INFINITY);
   }
 
   private gone(end: ThreadEnd): void {
@@ -141,6 +169,6 @@ class ThreadLink implements Link {
     this.revokeAll();
     this.lastRunning = running?.map((lease) => ({ tag: tagOf(lease), since: 0 }));
     if (asked && !failure) this.events.exited();
-    else this.events.lost({ ...lossOf(end), wasSendingAnswers: answersSeveral(this.block) });
+    else this.events.lost(lossOf(end));
   }
 }

@@ -1,7 +1,7 @@
 import { ArrayQueue } from '../../collections/array-queue.js';
 import type { Restored } from '../../contract/source.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
-import { MessageCodec } from '../protocol/message-codec.js';
+import { tryReadMessage } from '../protocol/message-codec.js';
 import { type Answer, itemAt, type TaskName, type UpMessage } from '../protocol/messages.js';
 import { type Packet, Reassembler } from '../protocol/packet.js';
 import { parseSessionId } from '../protocol/subjects.js';
@@ -26,7 +26,6 @@ export class Takeover implements Resumption, Bequest {
   private readonly source: ResumingSource;
   private readonly timeOfDay: () => number;
   private readonly answers: InheritedAnswers;
-  private readonly codec = new MessageCodec();
   private readonly reassembler = new Reassembler();
   private readonly awaited: Set<string>;
   private waitedMs = 0;
@@ -66,7 +65,7 @@ export class Takeover implements Resumption, Bequest {
   receive(packet: Packet, position: number): void {
     if (this.isDone) return;
     this.reassembler.add(packet, position, (bytes, first) => {
-      const message = this.codec.tryRead<UpMessage>(bytes);
+      const message = tryReadMessage<UpMessage>(bytes);
       this.journal.pins.moveTo(first);
       if (message?.type === 'left') this.awaited.delete(parseSessionId(packet.session).hostId);
       else if (message && 'about' in message && message.about) this.answers.add(message, message.about, () => true);

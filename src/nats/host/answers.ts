@@ -82,7 +82,7 @@ export function sendProgress(worker: HostWorker, frame: ProgressFrame): void {
 
 export function sendFailure(batch: Batch, position: number, error: unknown, ranMs: number): void {
   const leases = batch.message.frame.first + position;
-  const rest = { children: undefined, times: undefined, memory: undefined, idle: false };
+  const rest = { children: undefined, times: undefined, memory: undefined };
   const frame: UpFrame = { type: 'outcomes', leases, values: [encodeError(error)], failed: [0], ranMs, ...rest };
   sendFrame(batch, frame, aboutOf(batch, position, 1));
 }
@@ -99,7 +99,6 @@ function slice(frame: OutcomesFrame, { batch, position, at, count }: Span): Outc
   return {
     ...frame,
     leases,
-    table: undefined,
     values: frame.values.slice(at, end),
     failed: positions(frame.failed),
     ended: positions(frame.ended),

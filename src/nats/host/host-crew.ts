@@ -64,7 +64,6 @@ export class HostCrew implements CrewEvents {
       ...options,
       clock,
       crew: this.crew,
-      toTable: open.toTable,
       logs: open.logs,
       handoff: this.handoff,
       hasWindows,

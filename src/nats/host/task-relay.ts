@@ -7,7 +7,6 @@ import { timeoutError } from '../../dispatch/task-errors.js';
 import type { Loss, OpenLink } from '../../link/link.js';
 import { cloneError } from '../../wire/clone-error.js';
 import { encodeError } from '../../wire/decode-registered-error.js';
-import type { ToTable } from '../../wire/record-table.js';
 import { type RunningLease, tagOf } from '../../wire/shared-lease-state.js';
 import type { EncodedError, OutcomesFrame, PartsRun, UpFrame } from '../../wire/worker-frames.js';
 import { INHERITED, itemAt } from '../protocol/messages.js';
@@ -42,7 +41,6 @@ export interface TaskRelayConfig {
   readonly concurrency: number;
   readonly slots: number;
   readonly grace: number;
-  readonly toTable: ToTable | undefined;
   readonly logs: OpenLink['logs'];
   readonly handoff: LowLatencyHandoff | undefined;
   hasWindows(): boolean;
@@ -159,19 +157,18 @@ export class TaskRelay {
   }
 
   private start(batch: Batch, worker: HostWorker): void {
-    const { crew, clock, toTable, handoff, hasWindows } = this.config;
+    const { crew, clock, handoff, hasWindows } = this.config;
     const { frame, timeouts } = batch.message;
     const size = batch.open;
     const count = hasWindows() ? size : Math.min(size, worker.remainingTasks);
     const values = count < frame.values.length ? frame.values.slice(0, count) : frame.values;
-    const table = toTable && (values === frame.values ? frame.table : toTable(values));
     const first = worker.nextLease;
     batch.first = first;
     batch.startedAt = clock.now();
     worker.nextLease += size;
     worker.remainingTasks -= count;
     worker.batches.push(batch);
-    crew.send(worker.id, { ...frame, first, values, table: hasWindows() ? undefined : table });
+    crew.send(worker.id, { ...frame, first, values });
     for (const [at, { allowed }] of batch.emitting ?? [])
       crew.send(worker.id, { type: 'credit', lease: first + at, until: allowed });
     if (timeouts) this.limits.arm(batch.startedAt + timeouts.shortest);

@@ -1,7 +1,8 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Broker, BrokerStream, StreamFault } from '../../contract/broker.js';
 import { type Parts, piecesOf, sizeOf } from './byte-parts.js';
-import { MessageCodec } from './message-codec.js';
+import { encodeParts, newWriter } from './codec.js';
+import { readMessage } from './message-codec.js';
 import { LENGTH_BYTES, MAX_HEADER_BYTES, type Packet, Reassembler, writePacket } from './packet.js';
 import { appendTo, MIN_WINDOW_BYTES, SendWindow, WINDOW_BYTES, windowAmong } from './send-window.js';
 import { Timers } from './timers.js';
@@ -48,7 +49,7 @@ export class Channel<Out, In> {
     (packet) => this.config.broker.free?.(packet),
   );
   private readonly reassembler = new Reassembler();
-  private readonly codec = new MessageCodec();
+  private readonly writer = newWriter(16_384);
   private readonly timers: Timers;
   private readonly packetBytes: number;
   private outbox: Uint8Array[] = [];
@@ -116,7 +117,7 @@ export class Channel<Out, In> {
   /** Throws, and sends nothing, if the message cannot be cloned or is too large. */
   send(message: Out): void {
     if (this.isClosed) return;
-    const parts = this.codec.write(message);
+    const parts = encodeParts(message, this.writer);
     const bytes = sizeOf(parts);
     checkMessageSize(bytes);
     const size = LENGTH_BYTES + bytes;
@@ -191,7 +192,7 @@ export class Channel<Out, In> {
     if (this.isClosed) return;
     let message: In;
     try {
-      message = this.codec.read(parts) as In;
+      message = readMessage<In>(parts);
     } catch (error) {
       return this.config.unreadable(error);
     }

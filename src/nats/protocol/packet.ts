@@ -1,11 +1,10 @@
 import { Buffer } from 'node:buffer';
 import { bufferOf, type Parts } from './byte-parts.js';
 import { encode } from './codec.js';
-import { TextCache, writeLatin1 } from './latin1-strings.js';
-import { MessageCodec } from './message-codec.js';
+import { tryReadMessage } from './message-codec.js';
 
 /** The first byte of every packet. It changes with the protocol, so that other versions do not misread each other. */
-const VERSION = 2;
+const VERSION = 3;
 
 /**
  * - `notice`: one value, outside any session.
@@ -50,7 +49,7 @@ export function writePacket(
   bytes.writeUInt32LE(index, INDEX);
   bytes.writeUInt32LE(count, COUNT);
   bytes[SESSION_LENGTH] = session.length;
-  writeLatin1(bytes, SESSION, session);
+  bytes.write(session, SESSION, 'latin1');
   for (const part of parts) {
     if (prefix > 0) bytes.writeUInt32LE(part.length, at);
     bytes.set(part, at + prefix);
@@ -60,14 +59,14 @@ export function writePacket(
 }
 
 /** Returns undefined for bytes that are no packet of this version. */
-export function readPacket(message: Uint8Array, sessions?: TextCache): Packet | undefined {
+export function readPacket(message: Uint8Array): Packet | undefined {
   const kind = KINDS[message[KIND] as number];
   if (message.length < SESSION || message[0] !== VERSION || !kind) return undefined;
   const bytes = bufferOf(message);
   const end = SESSION + (bytes[SESSION_LENGTH] as number);
   return {
     kind,
-    session: sessions?.readLatin1(bytes, SESSION, end) ?? bytes.toString('latin1', SESSION, end),
+    session: bytes.toString('latin1', SESSION, end),
     sequence: bytes.readDoubleLE(SEQUENCE),
     ack: bytes.readDoubleLE(ACK),
     index: bytes.readUInt32LE(INDEX),
@@ -85,13 +84,11 @@ export function packetListener<N>(
   received?: (packet: Packet) => void,
   unreadable?: () => void,
 ): (bytes: Uint8Array) => void {
-  const codec = new MessageCodec();
-  const sessions = new TextCache();
   return (bytes) => {
-    const packet = readPacket(bytes, sessions);
+    const packet = readPacket(bytes);
     if (!packet) return unreadable?.();
     if (packet.kind !== 'notice') return received?.(packet);
-    const notice = codec.tryRead<N>([packet.body]);
+    const notice = tryReadMessage<N>([packet.body]);
     if (notice) noticed(notice);
     else unreadable?.();
   };

@@ -1,7 +1,6 @@
 import type { LeaseId } from '../../contract/task.js';
 import { terminateStrayWorker } from '../../interop/terminate-stray-worker.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
-import type { ToTable } from '../../wire/record-table.js';
 import { nextTurn } from '../next-turn.js';
 import type { drainOn as drainOnInNode } from '../node/drain-on-signal.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/heap-limit.js';
@@ -252,11 +251,5 @@ export const warnOfLowerLimit: typeof warnOfLowerLimitInNode = () => undefined;
 /** Says nothing: development servers give a changed worker file another URL. */
 export const fileVersion = (_url: URL): number | undefined => undefined;
 
-/** Records are always cloned, because nothing else tells a proxy from a plain object here. */
-export const toTable: ToTable | undefined = undefined;
-
 /** A page never spins. */
 export const createSpinWait = (_ms?: number): undefined => undefined;
-
-/** For the same reason as with `toTable`, no task can be copied faithfully. */
-export const snapshotTask = (_task: object): undefined => undefined;

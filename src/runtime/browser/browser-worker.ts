@@ -73,6 +73,9 @@ export const later = (work: () => void): void => {
   wakePort.postMessage(undefined);
 };
 
+/** Runs `work` when no microtask is left. */
+export const afterMicrotasks: (work: () => void) => void = later;
+
 function openWakePort(): BrowserPort {
   const { port1, port2 } = new MessageChannel() as unknown as { port1: BrowserPort; port2: BrowserPort };
   port1.onmessage = () => queued.shift()?.();

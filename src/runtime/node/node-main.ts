@@ -55,8 +55,6 @@ export { lingeringThreads } from './lingering-threads.js';
 export { closestName, optionHint } from './option-hints.js';
 export { signals } from './process-signals.js';
 export { warn, warnOnce } from './process-warnings.js';
-export { toTable } from './record-tables.js';
-export { snapshotTask } from './snapshot-task.js';
 export { whyUnsupported } from './unsupported-options.js';
 export { carriers } from './worker-isolation.js';
 export { openLogs } from './worker-logs.js';

@@ -1,6 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { nextTick } from 'node:process';
 import { setInterval } from 'node:timers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { getHeapStatistics } from 'node:v8';
@@ -23,7 +24,6 @@ import { isStartedByPool, MARK } from './pool-thread-mark.js';
 import { isPoolProcess } from './process/pipe-descriptors.js';
 import type { PoolPipe } from './process/pool-pipe.js';
 import { warnOnce } from './process-warnings.js';
-import { toTable } from './record-tables.js';
 
 /** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
 export const mayBePoolThread = (): boolean =>
@@ -76,6 +76,9 @@ export function heapLimitMb(): number | undefined {
 
 /** Runs `work` after the messages that have arrived. */
 export const later: (work: () => void) => void = afterMessages;
+
+/** Runs `work` when no microtask is left. */
+export const afterMicrotasks = (work: () => void): void => void Promise.resolve().then(() => nextTick(work));
 
 export { createSpinWait } from './create-spin-wait.js';
 
@@ -146,7 +149,6 @@ export function listen<Down, Up>(port: unknown, receive: (frame: Down) => void):
   own.on('messageerror', throwUnreadable);
   return {
     post: (frame, transfer) => postWithTransfer(own as TransferPort, frame, transfer, warnOnce),
-    toTable,
     close: () => own.close(),
     unref: () => own.unref(),
   };

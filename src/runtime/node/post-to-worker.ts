@@ -1,18 +1,25 @@
+import { types } from 'node:util';
 import type { MessagePort } from 'node:worker_threads';
 import type { TransferList } from '../../contract/transfer-list.js';
-import { hasTable, valuesIn, withValues } from '../../wire/frame-codec.js';
+import { copyOfBytes } from '../../wire/value-writer.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
-import { copyLargeBuffers } from './copy-large-buffers.js';
 import { warnOnce } from './process-warnings.js';
 
+/** Smaller buffers are cloned as fast as they are moved. */
+const LARGE_BYTES = 4 * 2 ** 20;
+
+const isLarge = (native: unknown): native is ArrayBuffer =>
+  types.isArrayBuffer(native) && native.byteLength >= LARGE_BYTES && !(native as { resizable?: boolean }).resizable;
+
 /**
- * Posts a packed frame to a worker. Throws, and sends nothing, if it cannot be cloned.
+ * Posts a message to a worker. Large buffers are copied and then moved, because a clone copies each twice: into the
+ * message and out of it.
  *
  * Workers must not use this: once a thread has moved a buffer, V8 runs its loops over typed arrays more slowly.
  */
-export function postToWorker(port: MessagePort, frame: unknown, transfer: TransferList | undefined): void {
-  if (transfer?.length) return postWithTransfer(port as TransferPort, frame, transfer, warnOnce);
-  const copied = Array.isArray(frame) && !hasTable(frame) && copyLargeBuffers(valuesIn(frame));
-  if (copied) port.postMessage(withValues(frame, copied.values), copied.moved);
-  else port.postMessage(frame);
+export function postToWorker(port: MessagePort, message: unknown, transfer: TransferList | undefined): void {
+  if (transfer?.length) return postWithTransfer(port as TransferPort, message, transfer, warnOnce);
+  if (!Array.isArray(message) || !message.some(isLarge)) return port.postMessage(message);
+  const copied = message.map((native) => (isLarge(native) ? copyOfBytes(new Uint8Array(native)) : native));
+  port.postMessage(copied, copied.filter(isLarge));
 }

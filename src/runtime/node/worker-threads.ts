@@ -77,21 +77,11 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
   };
 }
 
-/** Only Node is known to keep the order of messages if some go to a listener and some are taken out of the port. */
-const IS_NODE = !process.versions.bun && !process.versions.deno;
-
 export function openChannel(
   receive: (frame: unknown) => void,
   unreadable: (error: unknown) => void,
 ): { local: LocalPort; remote: object } {
   const { port1, port2 } = new MessageChannel();
-  const nextWaiting = (): { message: unknown } | undefined => {
-    try {
-      return receiveMessageOnPort(port1);
-    } catch (error) {
-      return void unreadable(error);
-    }
-  };
   port1.on('message', receive);
   port1.on('messageerror', unreadable);
   let isClosed = false;
@@ -102,10 +92,6 @@ export function openChannel(
     remote: port2,
     local: {
       post: (frame, transfer) => postToWorker(port1, frame, transfer),
-      poll: () => {
-        const next = IS_NODE && nextWaiting();
-        if (next) receive(next.message);
-      },
       drain: () => {
         for (let next = receiveMessageOnPort(port1); next; next = receiveMessageOnPort(port1)) receive(next.message);
       },

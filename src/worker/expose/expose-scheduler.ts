@@ -1,6 +1,7 @@
 import { exit, later, leave, listen } from '#worker-platform';
 import type { MakeTasks, SchedulerModule } from '../../contract/thread-scheduler.js';
-import type { SchedulerDownFrame, SchedulerUpFrame } from '../../wire/scheduler-frames.js';
+import { unpack } from '../../wire/pack-values.js';
+import type { SchedulerDownFrame } from '../../wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
 import { exposeRole, requireFunction } from './expose-role.js';
 
@@ -32,14 +33,14 @@ export function exposeScheduler<T, D = unknown>(tasks: MakeTasks<T, D>): Schedul
   requireFunction('exposeScheduler', tasks);
   exposeRole(
     'schedule',
-    (port, data, checks) => begin(tasks as MakeTasks<unknown, never>, port, data, checks),
+    (port, data, checks) => begin(tasks as MakeTasks<unknown, never>, port, unpack(data), checks),
     exposeScheduler,
   );
   return { tasks };
 }
 
 function begin(tasks: MakeTasks<unknown, never>, port: unknown, data: unknown, checkClones: boolean): void {
-  const wire = listen<SchedulerDownFrame, SchedulerUpFrame>(port, (frame) => runtime.receive(frame));
+  const wire = listen<SchedulerDownFrame, unknown>(port, (frame) => runtime.receive(frame));
   const runtime = new SchedulerRuntime(tasks, data, {
     post: wire.post,
     checkClones,

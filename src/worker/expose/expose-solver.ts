@@ -1,4 +1,5 @@
 import {
+  afterMicrotasks,
   captureOutput,
   clockOrigin,
   createSpinWait,
@@ -11,8 +12,11 @@ import {
   now,
 } from '#worker-platform';
 import type { Solve, SolverHooks, SolverModule } from '../../contract/solver.js';
-import { packUp, unpackDown } from '../../wire/frame-codec.js';
+import { unpackDown } from '../../wire/frame-codec.js';
 import type { WorkerInit } from '../../wire/handshake.js';
+import { unpack } from '../../wire/pack-values.js';
+import type { Packed } from '../../wire/value-format.js';
+import { MicrotaskGate } from '../microtask-gate.js';
 import { SolverRuntime } from '../solver-runtime.js';
 import { checkHooks } from './check-hooks.js';
 import { exposeRole, requireFunction } from './expose-role.js';
@@ -53,12 +57,12 @@ export function exposeModule(module: SolverModule<unknown, unknown>, call: unkno
 
 function begin(module: SolverModule<unknown, unknown>, port: unknown, sent: WorkerInit): number | undefined {
   const wire = listen<unknown, unknown>(port, (message) => runtime.receive(unpackDown(message)));
-  const welcome = wire.withLeaseFile?.(sent) ?? sent;
+  const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
   const captured = captureOutput?.(module, welcome.logs, wire.post);
   const runtime = new SolverRuntime({ ...module, ...captured?.module }, welcome, {
     inTask: captured?.inTask,
-    post: (frame, transfer) => wire.post(packUp(frame), transfer),
-    toTable: wire.toTable,
+    post: wire.post,
+    gate: welcome.concurrency > 1 ? new MicrotaskGate(afterMicrotasks) : undefined,
     clockOrigin: clockOrigin(),
     now,
     spinWait: createSpinWait(),

@@ -2,17 +2,17 @@ import type { LeaseId } from '../../contract/task.js';
 import { pauseTimer, resumeTimer } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
 import type { ThreadEnv } from '../thread-env.js';
+import { snapshotResult } from '../transfer.js';
 import type { MultiResult } from './detect-multi-result.js';
-import type { PartialResultBuffer } from './partial-result-buffer.js';
 import { type EmitterPort, Quota, type ResultEmitter } from './result-emitter.js';
 
 /** The methods of the task runner that tasks with several results use. */
 export interface MultiResultRunner {
   /** Sends all buffered answers now. */
   flushNow(): void;
-  /** Lets waiting frames in, then sends buffered answers and continues. */
-  resumeLater(): void;
-  /** Ends a task successfully. All its results are in the buffer. */
+  /** Takes a result. Throws if it cannot be cloned. */
+  part(lease: LeaseId, index: number, value: unknown): void;
+  /** Ends a task successfully. It has given all its results. */
   end(task: RunningTask): void;
   fail(task: RunningTask, error: unknown): void;
 }
@@ -27,12 +27,10 @@ const duplexStream = (what: string): string =>
 export class MultiResultTasks {
   private readonly emitters = new Map<LeaseId, ResultEmitter>();
   private readonly env: ThreadEnv;
-  private readonly buffer: PartialResultBuffer;
   private readonly runner: MultiResultRunner;
 
-  constructor(env: ThreadEnv, buffer: PartialResultBuffer, runner: MultiResultRunner) {
+  constructor(env: ThreadEnv, runner: MultiResultRunner) {
     this.env = env;
-    this.buffer = buffer;
     this.runner = runner;
   }
 
@@ -64,19 +62,20 @@ export class MultiResultTasks {
   }
 
   private portOf(task: RunningTask): EmitterPort {
-    const { env, buffer, runner } = this;
+    const { env, runner, emitters } = this;
     const { lease } = task;
     let waitingSince = 0;
-    const close = (): void => {
-      this.emitters.delete(lease);
-      buffer.close(lease);
-    };
+    let given = 0;
     return {
       now: () => env.now(),
       part(value) {
-        buffer.add(lease, value);
-        runner.resumeLater();
+        try {
+          runner.part(lease, given++, value);
+        } catch (error) {
+          emitters.get(lease)?.giveUp(error);
+        }
       },
+      snapshot: (value, ahead) => snapshotResult(`result ${given + ahead}`, value, task.worker),
       pause(work) {
         runner.flushNow();
         env.later(work);
@@ -89,14 +88,12 @@ export class MultiResultTasks {
         task.worker.leaseFile?.save();
       },
       ended() {
-        close();
+        emitters.delete(lease);
         runner.end(task);
-        runner.resumeLater();
       },
       failed(error) {
-        close();
+        emitters.delete(lease);
         runner.fail(task, error);
-        runner.resumeLater();
       },
     };
   }

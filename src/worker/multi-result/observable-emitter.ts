@@ -55,7 +55,11 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
         ),
       );
     }
-    this.buffered.push(value);
+    try {
+      this.buffered.push(this.quota.isSpent ? this.port.snapshot(value, this.buffered.length - this.head) : value);
+    } catch (error) {
+      return this.error(error);
+    }
     this.drain();
   }
 

@@ -2,8 +2,10 @@
 export interface EmitterPort {
   /** Milliseconds, with fractions. */
   now(): number;
-  /** Sends a result. The emitter has checked its quota. */
+  /** Sends a result, or calls `giveUp` if it cannot be cloned. The emitter has checked its quota. */
   part(value: unknown): void;
+  /** Copies a result that has to wait behind `ahead` others. Throws if it cannot be cloned. */
+  snapshot(value: unknown, ahead: number): unknown;
   /** Sends buffered answers, lets waiting frames in, then calls `work`. */
   pause(work: () => void): void;
   /** Reports that the emitter waits for credit, or that it no longer does. */

@@ -4,15 +4,19 @@ import { describeValue } from '../../errors/describe-value.js';
 import { isThenable } from '../../interop/is-thenable.js';
 import { iteratorFrom } from '../../interop/iterator-protocol.js';
 import { TimeSlice } from '../../runtime/time-slice.js';
-import { cloneError, refuseLoss } from '../../wire/clone-error.js';
+import { cloneError } from '../../wire/clone-error.js';
 import { encodeError } from '../../wire/encode-error.js';
+import { toMove } from '../../wire/pack-values.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../wire/scheduler-frames.js';
+import type { Packed } from '../../wire/value-format.js';
+import { ValueWriter } from '../../wire/value-writer.js';
 import type { ThreadEnv } from '../thread-env.js';
 import { unwrapTransfer } from '../transfer.js';
 import { TaskPuller } from './task-puller.js';
 
 export interface SchedulerEnv extends Pick<ThreadEnv, 'now' | 'later' | 'leave' | 'exit'> {
-  post(frame: SchedulerUpFrame, transfer?: TransferList): void;
+  /** Sends a frame, or tasks that are packed one after the other. */
+  post(message: SchedulerUpFrame | Packed, transfer?: TransferList): void;
   /** Whether tasks are checked for values that cloning would silently change. */
   readonly checkClones: boolean;
 }
@@ -31,11 +35,13 @@ export class SchedulerRuntime {
   private readonly make: MakeTasks<unknown, never>;
   private readonly data: unknown;
   private readonly env: SchedulerEnv;
+  private readonly writer: ValueWriter;
 
   constructor(make: MakeTasks<unknown, never>, data: unknown, env: SchedulerEnv) {
     this.make = make;
     this.data = data;
     this.env = env;
+    this.writer = new ValueWriter(env, new Uint8Array(16_384));
   }
 
   /** Calls `tasks`, then reports `ready`. The first task is pulled only after a request. */
@@ -65,39 +71,29 @@ export class SchedulerRuntime {
     return new TaskPuller(
       iterator,
       isAsync,
-      { tasks: (values) => this.send(values), over: (failure) => this.leave('ended', failure) },
+      { task: (task) => this.add(task), flush: () => this.flush(), over: (failure) => this.leave('ended', failure) },
       { turn: new TimeSlice(this.env), later: (work) => this.env.later(work) },
     );
   }
 
-  private send(values: unknown[]): void {
+  /** Copies a task now. One that cannot be cloned ends the scheduler, after the tasks before it. */
+  private add(task: unknown): void {
+    const { value, list } = unwrapTransfer(task) ?? { value: task };
     try {
-      this.postTasks(values);
-    } catch {
-      this.sendOneByOne(values);
+      const moved = toMove(list);
+      if (moved) this.flush();
+      this.writer.write(value, moved);
+      if (moved || this.writer.hasNatives) this.flush(moved);
+    } catch (error) {
+      this.flush();
+      const thrown = cloneError('task', value, error);
+      // An error of `return()` is ignored: the clone error is the cause.
+      this.close(() => this.leave('ended', { thrown }));
     }
   }
 
-  /** Sends the tasks up to the first that cannot be cloned, then ends the scheduler with its error. */
-  private sendOneByOne(values: unknown[]): void {
-    for (const each of values) {
-      try {
-        this.postTasks([each]);
-      } catch (error) {
-        const { value, list } = unwrapTransfer(each) ?? { value: each, list: undefined };
-        const thrown = cloneError('task', value, error, list);
-        // An error of `return()` is ignored: the clone error is the cause.
-        return this.close(() => this.leave('ended', { thrown }));
-      }
-    }
-  }
-
-  private postTasks(values: unknown[]): void {
-    const moved = values.map(unwrapTransfer);
-    const list = moved.flatMap((each) => each?.list ?? []);
-    const unwrapped = moved.some(Boolean) ? values.map((value) => (unwrapTransfer(value) ?? { value }).value) : values;
-    if (this.env.checkClones) for (const value of unwrapped) refuseLoss('task', value, list);
-    this.env.post({ type: 'tasks', values: unwrapped }, list.length > 0 ? list : undefined);
+  private flush(moved?: TransferList): void {
+    if (this.writer.length > 0) this.env.post(this.writer.take(), moved);
   }
 
   private close(released: (failure: Failure) => void): void {

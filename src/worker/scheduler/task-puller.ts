@@ -3,8 +3,10 @@ import type { TimeSlice } from '../../runtime/time-slice.js';
 
 /** Receives the tasks that a puller has pulled. */
 export interface PulledSink {
-  /** Receives tasks in order, never more than there were credits for. */
-  tasks(values: unknown[]): void;
+  /** Receives tasks in order, never more than there were credits for. It may release the puller. */
+  task(value: unknown): void;
+  /** Sends the tasks that it has received. */
+  flush(): void;
   /** Reports that the iterator has ended or thrown. It is the last call. */
   over(failure: { readonly thrown: unknown } | undefined): void;
 }
@@ -35,7 +37,6 @@ export class TaskPuller {
   private turnScheduled = false;
   /** Whether pulling is paused until that turn. */
   private paused = false;
-  private values: unknown[] = [];
 
   constructor(
     iterator: Iterator<unknown> | AsyncIterator<unknown>,
@@ -58,7 +59,6 @@ export class TaskPuller {
   release(done: (failure: { readonly thrown: unknown } | undefined) => void): void {
     const wasOpen = this.phase === 'open';
     this.phase = 'released';
-    this.values = [];
     if (!wasOpen) return done(undefined);
     this.closeIterator().then(
       () => done(undefined),
@@ -119,11 +119,11 @@ export class TaskPuller {
   }
 
   private take(value: unknown): void {
-    this.values.push(value);
+    this.sink.task(value);
     this.credits -= 1;
     this.begin();
     if (this.env.turn.count()) this.paused = true;
-    if (this.credits === 0) this.flush();
+    if (this.credits === 0) this.sink.flush();
   }
 
   /** Starts a time slice, and schedules the turn that sends the buffered tasks and continues pulling. */
@@ -135,23 +135,15 @@ export class TaskPuller {
       this.turnScheduled = false;
       this.paused = false;
       if (this.phase !== 'open') return;
-      this.flush();
+      this.sink.flush();
       this.pull();
     });
-  }
-
-  private flush(): void {
-    const { values } = this;
-    if (values.length === 0) return;
-    this.values = [];
-    this.sink.tasks(values);
   }
 
   private end(failure: { readonly thrown: unknown } | undefined): void {
     if (this.phase !== 'open') return;
     this.phase = 'over';
-    this.flush();
-    // The flush releases the puller if a value cannot be cloned.
-    if (this.phase === 'over') this.sink.over(failure);
+    this.sink.flush();
+    this.sink.over(failure);
   }
 }

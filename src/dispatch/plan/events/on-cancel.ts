@@ -4,7 +4,7 @@ import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { lockKeys, settleKeys } from '../model/keys-of-abandoned-tasks.js';
 import { abandonLeases, leasesOfFeed, taskOf } from '../model/leases.js';
-import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
+import { type Feed, forgetMoving, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { releaseResultCredit } from '../model/result-room.js';
 import { settleCharge } from '../rules/fairness.js';
 
@@ -99,6 +99,7 @@ export function settleCancelled(feed: Feed, tasks: Task[], reason: unknown, comm
 
 function recordCancelled(feed: Feed, tasks: Task[], reason: unknown, commands: Command[]): void {
   feed.cancelled += tasks.length;
+  if (feed.movingTasks) for (const task of tasks) forgetMoving(feed, task);
   if (feed.delayed) for (const task of tasks) feed.delayed.delete(task);
   advanceHead(feed, tasks);
   settleKeys(feed, tasks);

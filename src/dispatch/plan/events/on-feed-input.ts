@@ -1,10 +1,12 @@
 import { ArrayQueue } from '../../../collections/array-queue.js';
 import type { FailedAttempt } from '../../../contract/outcome.js';
 import type { FeedId, KeyAndPriority, Marks, Task } from '../../../contract/task.js';
+import type { TransferList } from '../../../contract/transfer-list.js';
 import { NO_KEY } from '../../../queue/key-and-priority.js';
 import { newRouter } from '../../../queue/routing/router.js';
 import { RoutingQueue } from '../../../queue/routing/routing-queue.js';
 import { WindowQueue } from '../../../queue/windows/window-queue.js';
+import { toMove } from '../../../wire/pack-values.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
@@ -55,17 +57,7 @@ function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
  * shape discards the code that was compiled for the old one.
  */
 function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows'], lane: Lane | undefined): Feed {
-  const {
-    id,
-    queue,
-    window,
-    resultCapacity,
-    maxAttempts,
-    timeout,
-    rerun,
-    hasTimeouts,
-    transfersTasks = false,
-  } = config;
+  const { id, queue, window, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
   return {
     id,
     solver: config.solver,
@@ -76,7 +68,7 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     timeout,
     rerun,
     hasTimeouts,
-    transfersTasks,
+    movingTasks: undefined,
     routed: queue instanceof RoutingQueue ? queue : undefined,
     byteLimit: config.byteLimit,
     growsWithSlots: config.growsWithSlots,
@@ -131,7 +123,8 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
   if (!feed?.sourceOpen) return;
   feed.credits = Math.max(0, feed.credits - values.length - (event.revoked ?? 0));
   if (event.taskBytes) recordTaskBytes(feed, event.taskBytes, values.length, unsettled(feed));
-  if (event.moves) feed.transfersTasks = true;
+  // Duplicates leave the queue without being sent.
+  if (feed.movingTasks && unsettled(feed) === feed.inFlight) feed.movingTasks = undefined;
   if (feed.window === 0 && event.marks?.[0]?.priority && !state.rankedCalls)
     for (const each of state.feeds.values()) rankCalls(state, each);
   queueTasks(state, feed, event, commands);
@@ -140,7 +133,7 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
 function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pulled' }, commands: Command[]): void {
   const { values, marks, at, cancellable, delay, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
-    const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at);
+    const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at, event.transfer);
     feed.adopt?.(task);
     if (delay) {
       feed.delayed ??= new Map();
@@ -238,11 +231,13 @@ function newTask(
   feed: Feed,
   index: number,
   value: unknown,
-  { key, priority, timeout: ownTimeout }: Marks = NO_MARK,
+  { key, priority, timeout: ownTimeout, transfer }: Marks = NO_MARK,
   timeout: number | undefined,
   at: number,
+  transferOfCall?: TransferList,
 ): Task {
-  return {
+  const wish = transfer ?? transferOfCall;
+  const task: Task = {
     id: state.nextTask++,
     feed: feed.id,
     index,
@@ -251,6 +246,7 @@ function newTask(
     key,
     priority,
     timeout: ownTimeout ?? timeout,
+    moved: wish && state.canMove ? toMove(wish) : undefined,
     queuedAt: at,
     leasedAt: 0,
     worker: -1,
@@ -262,4 +258,6 @@ function newTask(
     history: undefined,
     several: undefined,
   };
+  if (task.moved) feed.movingTasks = (feed.movingTasks ?? new Set()).add(task);
+  return task;
 }

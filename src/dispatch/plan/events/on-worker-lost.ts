@@ -15,8 +15,8 @@ import { failForGood, recordFailure } from './fail-attempt.js';
  * workers. Tasks that only waited in the worker go back to the head of the queue and lose nothing.
  *
  * If it is unknown what was running, only a task that was alone in the worker is blamed, and all others become
- * suspects. Waiting tasks also become suspects if the worker was sending several answers. If the worker was terminated
- * by force, because of a task that had its outcome, no task is blamed.
+ * suspects. If the worker was terminated by force,
+ * because of a task that had its outcome, no task is blamed.
  *
  * With any loss, a task that cannot be rerun (`cannotRerun`) fails.
  */
@@ -44,7 +44,7 @@ export function onWorkerLost(
     } else {
       settleCharge(state, feed, 1, 0);
       releaseResultCredit(feed, entry);
-      if ((running === undefined || loss?.wasSendingAnswers) && !loss?.forced) entry.suspect = true;
+      if (running === undefined && !loss?.forced) entry.suspect = true;
       feed.queue.putBack([entry]);
     }
   });
@@ -64,7 +64,9 @@ function failLostAttempt(
 ): void {
   task.losses++;
   task.suspect = true;
-  const times = `${task.losses} of ${feed.maxAttempts} lost workers`;
+  const times = task.moved
+    ? 'which cannot run again: what it transferred went down with the worker'
+    : `${task.losses} of ${feed.maxAttempts} lost workers`;
   const who = loss.host ? `a worker on ${loss.host}` : `worker ${workerId}`;
   const error = new WorkerLostError(
     `${who} ${loss.reason} while it ran task ${task.index} (attempt ${task.attempts + 1}, ${times})`,

@@ -1,6 +1,7 @@
 import type { FailedAttempt } from '../../../contract/outcome.js';
 import type { Restored } from '../../../contract/source.js';
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../../../contract/task.js';
+import type { TransferList } from '../../../contract/transfer-list.js';
 import type { Loss } from '../../../link/link.js';
 import type { PartsRun } from '../../../wire/worker-frames.js';
 import type { FeedConfig, FeedCounters } from './plan-state.js';
@@ -39,8 +40,8 @@ export type PlanEvent =
       readonly revoked?: number | undefined;
       /** Time limit of these tasks in ms. Default: the limit of the feed. */
       readonly timeout?: number | undefined;
-      /** Parts of these tasks are transferred to the worker, even if the feed's other tasks are cloned. */
-      readonly moves?: boolean | undefined;
+      /** What a call wants to move with its task. */
+      readonly transfer?: TransferList | undefined;
       /** Milliseconds until the tasks enter the queue. */
       readonly delay?: number | undefined;
       /** The tasks can be cancelled individually. */

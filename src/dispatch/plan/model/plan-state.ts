@@ -47,14 +47,12 @@ export interface FeedConfig {
   readonly ordered?: boolean;
   /** Some of the tasks have a time limit. */
   readonly hasTimeouts: boolean;
-  /** Parts of the tasks are transferred to the worker, so the main thread no longer has them once they are sent. */
-  readonly transfersTasks?: boolean;
 }
 
 /** One stream of tasks. Its counts are part of the conservation invariant. */
 export interface Feed extends FeedConfig {
-  /** Parts of the tasks are transferred, or were for at least some of them. */
-  transfersTasks: boolean;
+  /** Waiting tasks that will move something; undefined while there are none. */
+  movingTasks: Set<Task> | undefined;
   /** The queue, if the tasks have limits per key, an affinity or an id. */
   readonly routed: RoutingQueue | undefined;
   /** The source may still deliver tasks. */
@@ -197,6 +195,8 @@ export interface PlanState extends Lane {
   readonly grace: number;
   /** Lease blocks show which tasks are running. False if memory cannot be shared. */
   readonly canSeeRunning: boolean;
+  /** The workers are threads of this process, so tasks can move things to them. */
+  readonly canMove: boolean;
   /** Milliseconds that a task and its answer travel, if the workers are on other machines; otherwise 0. */
   transitMs: number;
   /**
@@ -247,6 +247,8 @@ export interface PlanState extends Lane {
   now: number;
   /** Time for which `woken` is scheduled; undefined if it is not. */
   wakeAt: number | undefined;
+  /** Time of the next look for tasks that wait too long in a worker; undefined if none can. */
+  reviewAt: number | undefined;
 }
 
 /** What is kept apart for each named solver: the estimates that its new feeds begin with, and its share of the counts. */
@@ -255,6 +257,7 @@ export type SolverLedger = Pick<PlanState, 'serviceMs' | 'sendMs' | 'closedFeedC
 /** Settings that do not change in the life of a pool. */
 export interface PlanConfig
   extends Pick<PlanState, 'concurrency' | 'batch' | 'stopTimeout' | 'grace' | 'canSeeRunning'> {
+  readonly canMove?: boolean;
   readonly rate?: Rate | undefined;
   /** Workers may have labels, so the label of a feed counts. */
   readonly hasLabels?: boolean | undefined;
@@ -274,6 +277,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     stopTimeout,
     grace,
     canSeeRunning,
+    canMove: config.canMove ?? true,
     transitMs: 0,
     afterTasks,
     workers: new Map(),
@@ -303,6 +307,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     router: undefined,
     now: 0,
     wakeAt: undefined,
+    reviewAt: undefined,
   };
   if (config.hasLabels) state.lanes = new Map([[undefined, state]]);
   return state;
@@ -310,6 +315,11 @@ export function newPlanState(config: PlanConfig): PlanState {
 
 /** True if the feed is over and was removed from the state. */
 export const isFeedClosed = ({ feeds }: PlanState, feed: Feed): boolean => feeds.get(feed.id) !== feed;
+
+/** Records that a task no longer waits. */
+export function forgetMoving(feed: Feed, task: Task): void {
+  if (feed.movingTasks?.delete(task) && feed.movingTasks.size === 0) feed.movingTasks = undefined;
+}
 
 /** Returns the number of tasks that have no outcome yet. */
 export function unsettled(feed: Feed): number {

@@ -37,6 +37,6 @@ export function releaseResultCredit(feed: Feed, task: Task): void {
   task.several.allowed = task.several.received + 1;
 }
 
-/** Whether the task must not run again: it has delivered results, which would be delivered twice. */
+/** Whether the task cannot run again: a part of it was moved, or it has delivered results that would be delivered twice. */
 export const cannotRerun = (feed: Feed, task: Task): boolean =>
-  feed.rerun === 'fail' && task.several !== undefined && task.several.delivered > 0;
+  task.moved !== undefined || (feed.rerun === 'fail' && task.several !== undefined && task.several.delivered > 0);

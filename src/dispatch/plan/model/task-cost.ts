@@ -31,7 +31,7 @@ export function recordServiceTime(state: PlanState, feed: Feed, ranMs: number, c
   const measured = ranMs / count;
   const estimate = feed.serviceMs ?? measured;
   const share = count / (count + SMOOTHING_TASKS);
-  const isSteady = isRevocable(state, feed) && feed.done > count;
+  const isSteady = state.canSeeRunning && feed.done > count;
   // A much slower answer counts in full if the feed is new or its tasks cannot be taken back: the last tasks of an
   // oversized batch would wait too long.
   const slower = isSteady || measured < estimate * 4 ? share : 1;
@@ -52,7 +52,7 @@ export function recordServiceTime(state: PlanState, feed: Feed, ranMs: number, c
  */
 export function seedEstimate(state: PlanState, feed: Feed): void {
   const { serviceMs, sendMs } = solverLedger(state, feed.solver) ?? state;
-  if (!isRevocable(state, feed) || serviceMs === undefined) return;
+  if (!state.canSeeRunning || serviceMs === undefined) return;
   feed.serviceMs = serviceMs;
   feed.sendMs = sendMs;
   feed.batch = Math.min(maxBatch(state, feed), minTasksPerMessage(feed.serviceMs));
@@ -61,16 +61,13 @@ export function seedEstimate(state: PlanState, feed: Feed): void {
 /** Returns the largest batch size that is neither long to run nor long to send. */
 export function maxBatch(state: PlanState, feed: Feed): number {
   const { serviceMs = 0, sendMs = 0 } = feed;
-  const target = isRevocable(state, feed) ? TARGET_MS : TARGET_NOT_REVOCABLE_MS;
+  const target = state.canSeeRunning ? TARGET_MS : TARGET_NOT_REVOCABLE_MS;
   // One batch must keep a worker busy while the answer to the one before and the next one travel. Under load, that
   // takes several times as long as the shortest trip.
   const { transitMs } = state;
   const fitting = Math.min((target + 5 * transitMs) / serviceMs, (MAX_SEND_MS + transitMs / 4) / sendMs);
   return Math.floor(Math.min(MAX_BATCH, Math.max(1, fitting)));
 }
-
-const isRevocable = ({ canSeeRunning }: PlanState, { transfersTasks }: Feed): boolean =>
-  canSeeRunning && !transfersTasks;
 
 /**
  * Updates the estimated time to send a task. Large tasks take time to copy, and a message with many tasks exceeds the
@@ -100,9 +97,4 @@ export const worthSendingAheadMs = ({ transitMs }: PlanState, { maxAttempts }: F
 /** Whether tasks of the feed are short enough for others to wait behind them. */
 export const isShort = (state: PlanState, feed: Feed): boolean =>
   feed.serviceMs !== undefined &&
-  feed.serviceMs <
-    (isRevocable(state, feed) ? LONG_TASK_MS + worthSendingAheadMs(state, feed) : TARGET_NOT_REVOCABLE_MS);
-
-/** Whether a task of the feed is not worth a message. In virtual time, tasks take no time at all, and neither do messages. */
-export const isTiny = ({ serviceMs = 0 }: Pick<Feed, 'serviceMs'>): boolean =>
-  serviceMs > 0 && serviceMs < MIN_MESSAGE_MS;
+  feed.serviceMs < (state.canSeeRunning ? LONG_TASK_MS + worthSendingAheadMs(state, feed) : TARGET_NOT_REVOCABLE_MS);

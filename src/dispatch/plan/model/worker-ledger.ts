@@ -31,6 +31,8 @@ export interface WorkerLedger {
   pendingRevocations: number;
   /** Leases below this one cannot be taken back any more: that was tried, or is being tried. */
   notRevocableBefore: LeaseId;
+  /** The worker had the leases below this one at its last review. */
+  reviewedBefore: LeaseId;
   /** The worker runs a suspect and must be given nothing else. */
   runsSuspect: boolean;
   /** Number of tasks that may still be handed to the worker; see `recycle.afterTasks`. */
@@ -82,6 +84,7 @@ export function newWorkerLedger(
     lastTaskMs: 0,
     pendingRevocations: 0,
     notRevocableBefore: 0,
+    reviewedBefore: 0,
     runsSuspect: false,
     remainingTasks,
     accepting: true,

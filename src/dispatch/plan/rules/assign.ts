@@ -4,7 +4,14 @@ import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { allLanes, nextLane, serves, usesLabels } from '../model/lanes.js';
 import { assignLeases, extendBusyEstimate, recordLeases } from '../model/leases.js';
-import { type Feed, type PlanState, sourceDemand, unsettled, type WorkerLedger } from '../model/plan-state.js';
+import {
+  type Feed,
+  forgetMoving,
+  type PlanState,
+  sourceDemand,
+  unsettled,
+  type WorkerLedger,
+} from '../model/plan-state.js';
 import { recordAssigned, remainingInWindow } from '../model/rate-limiter.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued, updateWorkerTotals } from '../model/running-totals.js';
@@ -123,6 +130,8 @@ function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]
   const { suspect } = head;
   // A suspect needs an idle worker, and all workers that follow are at least as busy.
   if (suspect && worker.unanswered > 0) return false;
+  // What is moved cannot be taken back, and is lost with its worker, so it must not wait there.
+  if (head.moved && worker.unanswered >= state.concurrency) return false;
   const admitted = state.gate?.allowance(worker, feed, head) ?? allowed;
   if (admitted === 0) return false;
   if (feed.routed?.hasAffinity) {
@@ -130,7 +139,7 @@ function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]
     if (taken) lease(state, feed, taken[1], [taken[0]], commands);
     return false;
   }
-  const limit = feed.isMultiResult ? Math.min(allowed, room) : allowed;
+  const limit = Math.min(feed.movingTasks ? 1 : allowed, feed.isMultiResult ? room : allowed);
   const count = suspect ? 1 : Math.min(limit, admitted, batchFor(state, feed, worker), worker.remainingTasks);
   if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered);
   lease(state, feed, worker, feed.queue.take(count, room), commands);
@@ -149,6 +158,7 @@ function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readon
   markWorkerChanged(state, worker);
   if (feed.routed) markFeeds(state, feed.routed.router.touched);
   if (state.gate?.parks(tasks[0] as Task)) return state.gate.park?.(feed, tasks[0] as Task);
+  forgetMoving(feed, tasks[0] as Task);
   worker.runsSuspect = (tasks[0] as Task).suspect;
   chargeEstimate(state, feed, tasks.length);
   recordFeedWorker(state, feed, worker);

@@ -35,7 +35,7 @@ export function stealWork(state: PlanState, commands: Command[]): number | undef
       worker.busyUntil + state.transitMs + (count < minTasksPerMessage(worker.lastTaskMs) ? delayMs : MIN_STEAL_MS);
     if (remainingMs(state, worker, count) < MIN_STEAL_MS + state.transitMs && state.now < lateAt)
       recheckAt = Math.min(recheckAt ?? lateAt, lateAt);
-    else return revokeHalf(state, worker, count, commands);
+    else return revoke(state, worker, Math.ceil(count / 2), commands);
   }
   return recheckAt;
 }
@@ -46,11 +46,12 @@ function hasTaker(state: PlanState, { openLeases }: WorkerLedger): boolean {
   return workersBelow(state, last && state.feeds.get(last.feed)?.lane, state.concurrency).length > 0;
 }
 
-function revokeHalf(state: PlanState, victim: WorkerLedger, count: number, commands: Command[]): undefined {
+/** Asks for `count` tasks that a worker has not begun. */
+export function revoke(state: PlanState, victim: WorkerLedger, count: number, commands: Command[]): undefined {
   markWorkerChanged(state, victim);
   // Tasks that the worker is given from now on are not part of this request.
   victim.notRevocableBefore = victim.nextLease;
-  victim.pendingRevocations = Math.ceil(count / 2);
+  victim.pendingRevocations = count;
   commands.push({ type: 'take-back', worker: victim.id, count: victim.pendingRevocations });
 }
 

@@ -1,82 +1,54 @@
 import { Buffer } from 'node:buffer';
 import process from 'node:process';
 import { Deserializer, deserialize, Serializer, serialize } from 'node:v8';
-import { cannotClone, describeClass } from '../../../wire/clone-fault.js';
-import { valuesIn } from '../../../wire/frame-codec.js';
-import { readPlainFrame, writePlainFrame } from '../../../wire/plain-frames.js';
 import type { MessageFile } from './message-file.js';
 
 /** Each message begins with its length after these bytes, in 4 bytes, and how it is written, in one. */
 const HEADER = 5;
-const AS_JSON = 0;
+const AS_BYTES = 0;
 const AS_CLONE = 1;
 const IN_FILE = 2;
 
 /** Bun has no `Serializer`, only functions that do the same for a whole value. */
 const isBun = process.versions.bun !== undefined;
 
-const CANNOT_SHARE = 'a worker process cannot share memory with its pool: give a copy';
-
-/** Writes any value that can be cloned. V8 refuses what Node can only hand over between threads, such as a key or a port. */
-class CloneSerializer extends Serializer {
-  _getDataCloneError: (message: string) => Error = cannotClone;
-  _getSharedArrayBufferId(): never {
-    throw cannotClone(CANNOT_SHARE);
-  }
-  _writeHostObject(value: object): never {
-    throw cannotClone(`${describeClass(value)} cannot be sent to another process`);
-  }
-}
-
 /**
  * Writes a message as bytes. A large one goes into the file, if there is one with room, and the bytes say where it is.
- *
- * @throws DOMException: `DataCloneError`, if something in it cannot be cloned.
  */
 export function toBytes(message: unknown, file?: MessageFile | undefined): Buffer {
-  const text = writePlainFrame(message);
-  const bytes = text === undefined ? cloneBytes(message) : textBytes(text);
-  bytes.writeUInt32LE(bytes.length - HEADER);
+  const bytes = message instanceof Uint8Array ? withHeader(AS_BYTES, message) : cloneBytes(message);
   const place = file?.write(bytes);
-  return place ? placeBytes(place) : bytes;
+  return place ? withHeader(IN_FILE, place) : bytes;
 }
 
-function placeBytes(place: Buffer): Buffer {
-  const bytes = Buffer.concat([EMPTY_HEADER, place]);
-  bytes.writeUInt32LE(place.length);
-  bytes[HEADER - 1] = IN_FILE;
-  return bytes;
-}
-
-function textBytes(text: string): Buffer {
-  const bytes = Buffer.allocUnsafe(HEADER + Buffer.byteLength(text));
-  bytes[HEADER - 1] = AS_JSON;
-  bytes.write(text, HEADER);
+function withHeader(kind: number, body: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(HEADER + body.length);
+  bytes.writeUInt32LE(body.length);
+  bytes[HEADER - 1] = kind;
+  bytes.set(body, HEADER);
   return bytes;
 }
 
 /** The header of a cloned message whose length is not known yet. */
 export const EMPTY_HEADER: Buffer = Buffer.from([0, 0, 0, 0, AS_CLONE]);
 
-const isCompiledCode = (value: unknown): boolean =>
-  Object.prototype.toString.call(value) === '[object WebAssembly.Module]';
-
 function cloneBytes(message: unknown): Buffer {
-  // V8 writes such a value, but cannot read it.
-  if (Array.isArray(message) && valuesIn(message).some(isCompiledCode))
-    throw cannotClone('a WebAssembly.Module cannot be sent to another process: compile it there');
-  if (isBun) return Buffer.concat([EMPTY_HEADER, serialize(message)]);
-  const serializer = new CloneSerializer();
+  if (isBun) return withHeader(AS_CLONE, serialize(message));
+  const serializer = new Serializer();
   serializer.writeRawBytes(EMPTY_HEADER);
   serializer.writeHeader();
   serializer.writeValue(message);
-  return serializer.releaseBuffer();
+  const bytes = serializer.releaseBuffer();
+  bytes.writeUInt32LE(bytes.length - HEADER);
+  return bytes;
 }
 
 function fromBytes(bytes: Buffer): unknown {
-  if (bytes[HEADER - 1] === AS_JSON) return readPlainFrame(bytes.toString('utf8', HEADER));
-  if (isBun) return deserialize(bytes.subarray(HEADER));
-  const deserializer = new Deserializer(bytes.subarray(HEADER));
+  const body = bytes.subarray(HEADER);
+  // A copy: the memory is used for the next message.
+  if (bytes[HEADER - 1] === AS_BYTES) return new Uint8Array(body);
+  if (isBun) return deserialize(body);
+  const deserializer = new Deserializer(body);
   deserializer.readHeader();
   return deserializer.readValue();
 }

@@ -1,0 +1,42 @@
+import type { Command } from '../model/events-and-commands.js';
+import type { PlanState, WorkerLedger } from '../model/plan-state.js';
+import { revoke } from './work-stealing.js';
+
+/** Time in ms between two reviews. It is more than the two batches of a worker are meant to take. */
+const REVIEW_MS = 20;
+
+/**
+ * Takes back the tasks that have waited in a worker since the review before, whether or not another worker is free.
+ * They were sent ahead because the tasks before them seemed short. In the queue, a more urgent task can pass them.
+ *
+ * Returns when to review again, if tasks may wait in a worker.
+ */
+export function revokeOverdue(state: PlanState, commands: Command[]): number | undefined {
+  const { totals, now, transitMs } = state;
+  // A batch size that was asked for stands, and under a rate limit nothing is sent ahead.
+  if (state.batch !== 'auto' || state.rateWindow || totals.unanswered === totals.busy) state.reviewAt = undefined;
+  else if (state.reviewAt === undefined ? state.changed.workers.size > 0 : now >= state.reviewAt) {
+    const mayWait = state.reviewAt === undefined || reviewWorkers(state, commands);
+    // Hosts are sent tasks ahead that take up to 100 times as long as their way.
+    state.reviewAt = mayWait ? now + REVIEW_MS + 200 * transitMs : undefined;
+  }
+  return state.reviewAt;
+}
+
+/** Returns whether a worker must be reviewed again. */
+function reviewWorkers(state: PlanState, commands: Command[]): boolean {
+  // A task that blocks its thread also holds up those for the other slots. They are better off only with an idle worker.
+  const kept = state.totals.busy < state.workers.size ? 1 : state.concurrency;
+  let mayWait = false;
+  for (const worker of state.workers.values()) {
+    if (worker.unanswered <= kept || worker.isTerminating || worker.nextLease === worker.notRevocableBefore) continue;
+    mayWait = true;
+    if (worker.pendingRevocations === 0 && heldSinceReview(worker) > kept)
+      revoke(state, worker, worker.unanswered - kept, commands);
+    worker.reviewedBefore = worker.nextLease;
+  }
+  return mayWait;
+}
+
+const heldSinceReview = ({ openLeases, firstOpenLease, reviewedBefore }: WorkerLedger): number =>
+  openLeases.slice(0, Math.max(0, reviewedBefore - firstOpenLease)).filter(Boolean).length;

@@ -1,0 +1,108 @@
+import { FLOAT, INTEGER, LATIN1, NodeBuffer, UTF16 } from './value-format.js';
+
+/** A longer text is copied faster by native code. */
+const SHORT_TEXT = 32;
+
+/** Writes numbers and texts into memory that grows as needed. */
+export class ByteWriter {
+  /** Number of bytes written. */
+  length = 0;
+  protected bytes: Uint8Array;
+  private view: DataView;
+  private buffer: Buffer | undefined;
+  private readonly home: Uint8Array;
+
+  /** @param home - the memory to write into, for as long as it is large enough */
+  constructor(home: Uint8Array) {
+    this.home = this.bytes = home;
+    this.view = new DataView(home.buffer, home.byteOffset, home.length);
+  }
+
+  /** Whether all that was written is in the memory that the constructor got. */
+  get isAtHome(): boolean {
+    return this.bytes === this.home;
+  }
+
+  byte(byte: number): void {
+    const at = this.reserve(1);
+    this.bytes[at] = byte;
+  }
+
+  /** Writes a whole number from 0 to 2³² − 1. Most take one byte. */
+  size(size: number): void {
+    if (size < 0xff) return this.byte(size);
+    const at = this.reserve(5);
+    this.bytes[at] = 0xff;
+    this.view.setUint32(at + 1, size, true);
+  }
+
+  number(number: number): void {
+    const isInteger = (number | 0) === number && (number !== 0 || 1 / number > 0);
+    const at = this.reserve(isInteger ? 5 : 9);
+    this.bytes[at] = isInteger ? INTEGER : FLOAT;
+    if (isInteger) this.view.setInt32(at + 1, number, true);
+    else this.view.setFloat64(at + 1, number, true);
+  }
+
+  text(text: string): void {
+    const { length } = text;
+    const tagAt = this.length;
+    this.byte(LATIN1);
+    this.size(length);
+    const at = this.reserve(2 * length);
+    const { bytes } = this;
+    if (NodeBuffer && length > SHORT_TEXT) {
+      this.buffer ??= NodeBuffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      // Only ASCII takes one byte for each character.
+      if (this.buffer.write(text, at, 2 * length) === length) this.length -= length;
+      else this.wideText(text, tagAt, at);
+      return;
+    }
+    for (let i = 0; i < length; i++) {
+      const code = text.charCodeAt(i);
+      if (code > 0xff) return this.wideText(text, tagAt, at);
+      bytes[at + i] = code;
+    }
+    this.length -= length;
+  }
+
+  raw(bytes: Uint8Array): void {
+    this.size(bytes.length);
+    const at = this.reserve(bytes.length);
+    this.bytes.set(bytes, at);
+  }
+
+  /** Returns a copy of what was written, and begins anew. */
+  protected takeBytes(): Uint8Array {
+    const bytes = this.bytes.slice(0, this.length);
+    this.length = 0;
+    if (!this.isAtHome) this.use(this.home);
+    return bytes;
+  }
+
+  private wideText(text: string, tagAt: number, at: number): void {
+    this.bytes[tagAt] = UTF16;
+    if (this.buffer) this.buffer.write(text, at, 'utf16le');
+    else for (let i = 0; i < text.length; i++) this.view.setUint16(at + 2 * i, text.charCodeAt(i), true);
+  }
+
+  /** Returns the position of `count` more bytes. It may replace `bytes` and `view`. */
+  private reserve(count: number): number {
+    const at = this.length;
+    this.length = at + count;
+    if (this.length > this.bytes.length) this.grow(at);
+    return at;
+  }
+
+  private grow(used: number): void {
+    const bytes = new Uint8Array(2 * this.length);
+    bytes.set(this.bytes.subarray(0, used));
+    this.use(bytes);
+  }
+
+  private use(bytes: Uint8Array): void {
+    this.bytes = bytes;
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.buffer = undefined;
+  }
+}

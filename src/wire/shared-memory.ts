@@ -1,0 +1,60 @@
+/**
+ * Memory that a worker and its link share beside the lease block: cells of 32 bits, and the bytes of the outbox. Both
+ * sides can use it while the worker runs a loop that receives no messages, and it outlives the worker.
+ */
+export interface SharedMemory {
+  /** Where the worker writes its outbox. */
+  readonly outbox: Uint8Array;
+  /** Reads a cell that the other side writes. The other side sees all earlier stores from now on. */
+  load(cell: number): number;
+  store(cell: number, value: number): void;
+  /** Lets the link see these bytes of the outbox. */
+  publish(from: number, to: number): void;
+  /** Copies the first bytes of the outbox. */
+  copyOutbox(length: number): Uint8Array;
+}
+
+/** Written by the worker: the lease after the one that it has claimed last. */
+export const CLAIMED = 0;
+/** Written by the worker: the number of revocations that it has read. */
+export const REVOCATIONS_READ = 1;
+/** Written by the worker: see `outboxState`. */
+export const OUTBOX_STATE = 2;
+/** Written by the link, as are all later cells: the number of revocations. A ring with two cells for each follows. */
+export const REVOCATIONS = 3;
+export const MAX_REVOCATIONS = 256;
+
+export const SHARED_CELLS: number = REVOCATIONS + 1 + 2 * MAX_REVOCATIONS;
+export const OUTBOX_BYTES = 0xffff;
+
+/** The number of messages that the outbox has sent, and its length, in one cell, so that they are read together. */
+export const outboxState = (messages: number, length: number): number => (messages << 16) | length;
+
+/** Allocates the memory for a thread; undefined if memory cannot be shared. */
+export const createSharedBuffer = (): SharedArrayBuffer | undefined =>
+  typeof SharedArrayBuffer === 'undefined' ? undefined : new SharedArrayBuffer(4 * SHARED_CELLS + OUTBOX_BYTES);
+
+/** The memory that two threads share. */
+export class ThreadMemory implements SharedMemory {
+  readonly outbox: Uint8Array;
+  private readonly cells: Int32Array;
+
+  constructor(buffer: SharedArrayBuffer) {
+    this.cells = new Int32Array(buffer, 0, SHARED_CELLS);
+    this.outbox = new Uint8Array(buffer, this.cells.byteLength);
+  }
+
+  load(cell: number): number {
+    return Atomics.load(this.cells, cell);
+  }
+
+  store(cell: number, value: number): void {
+    Atomics.store(this.cells, cell, value);
+  }
+
+  publish(): void {}
+
+  copyOutbox(length: number): Uint8Array {
+    return this.outbox.slice(0, length);
+  }
+}

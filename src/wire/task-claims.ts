@@ -1,0 +1,106 @@
+import type { LeaseId } from '../contract/task.js';
+import { CLAIMED, MAX_REVOCATIONS, REVOCATIONS, REVOCATIONS_READ, type SharedMemory } from './shared-memory.js';
+import type { UpFrame } from './worker-frames.js';
+
+/** The leases from `from` up to, but without, `to`. */
+interface Leases {
+  readonly from: LeaseId;
+  to: LeaseId;
+}
+
+const cellOf = (revocation: number): number => REVOCATIONS + 1 + 2 * (revocation & (MAX_REVOCATIONS - 1));
+
+/** A cell holds the lowest 32 bits of a lease. Returns the lease with these bits that is closest to `near`. */
+const leaseOf = (cell: number, near: LeaseId): LeaseId => near + ((cell - near) | 0);
+
+/**
+ * The worker's side of taking tasks back. As in Dekker's algorithm, each side first writes what it wants and then reads
+ * what the other wants, so at least one of them sees a conflict. That needs no compare-and-exchange, which a file lacks.
+ */
+export class TaskClaims {
+  private read = 0;
+  private revoked: Leases[] = [];
+  private readonly shared: SharedMemory;
+
+  constructor(shared: SharedMemory) {
+    this.shared = shared;
+  }
+
+  /** Claims a lease, which must be higher than all before. Returns false if the link has revoked it. */
+  claim(lease: LeaseId): boolean {
+    const { shared } = this;
+    shared.store(CLAIMED, lease + 1);
+    const count = shared.load(REVOCATIONS);
+    if (count === this.read && this.revoked.length === 0) return true;
+    for (; this.read !== count; this.read = (this.read + 1) | 0) {
+      const cell = cellOf(this.read);
+      this.revoked.push({ from: leaseOf(shared.load(cell), lease), to: leaseOf(shared.load(cell + 1), lease) });
+    }
+    shared.store(REVOCATIONS_READ, count);
+    this.revoked = this.revoked.filter(({ to }) => to > lease);
+    return this.revoked.every(({ from }) => from > lease);
+  }
+}
+
+/** Number of batches from which the link looks which of them the worker has passed. */
+const PRUNE_AT = 64;
+
+/** The link's side: the tasks that it can take back. */
+export class RevocableTasks {
+  private waiting: Leases[] = [];
+  private pruneAt = PRUNE_AT;
+  private revocations = 0;
+  /** Leases that were claimed while they were revoked. Only the worker knows whether it has begun them. */
+  private readonly contested = new Set<LeaseId>();
+  private readonly shared: SharedMemory;
+
+  constructor(shared: SharedMemory) {
+    this.shared = shared;
+  }
+
+  /** Registers a batch that was sent. */
+  add(first: LeaseId, count: number): void {
+    if (this.waiting.push({ from: first, to: first + count }) >= this.pruneAt) this.prune(first);
+  }
+
+  /** Takes back up to `count` tasks that were not begun, the last ones first. A few more may follow through `returned`. */
+  revoke(count: number): LeaseId[] {
+    const { shared } = this;
+    const to = this.waiting.at(-1)?.to;
+    if (to === undefined || ((this.revocations - shared.load(REVOCATIONS_READ)) | 0) >= MAX_REVOCATIONS) return [];
+    const claimed = this.prune(to);
+    const leases: LeaseId[] = [];
+    for (
+      let last = this.waiting.at(-1);
+      last && last.to > claimed && leases.length < count;
+      last = this.waiting.at(-1)
+    ) {
+      leases.push(--last.to);
+      if (last.to === last.from) this.waiting.pop();
+    }
+    if (leases.length === 0) return leases;
+    shared.store(cellOf(this.revocations), leases.at(-1) as LeaseId);
+    shared.store(cellOf(this.revocations) + 1, to);
+    this.revocations = (this.revocations + 1) | 0;
+    shared.store(REVOCATIONS, this.revocations);
+    const claimedSince = leaseOf(shared.load(CLAIMED), to);
+    while ((leases.at(-1) ?? to) < claimedSince && leases.length > 0) this.contested.add(leases.pop() as LeaseId);
+    return leases;
+  }
+
+  /** The worker names all leases that it has found revoked. Returns a frame with those that `revoke` has not returned, if any. */
+  returned(leases: readonly LeaseId[]): UpFrame[] {
+    const contested = leases.filter((lease) => this.contested.delete(lease));
+    // The worker names them in order, so it has begun the lower ones.
+    for (const lease of this.contested) if (lease < (leases[0] as LeaseId)) this.contested.delete(lease);
+    return contested.length > 0 ? [{ type: 'returned', leases: contested }] : [];
+  }
+
+  /** Forgets the batches that the worker has passed. Returns the first lease that it has not claimed. */
+  private prune(near: LeaseId): LeaseId {
+    const claimed = leaseOf(this.shared.load(CLAIMED), near);
+    this.waiting = this.waiting.filter(({ to }) => to > claimed);
+    this.pruneAt = 2 * this.waiting.length + PRUNE_AT;
+    return claimed;
+  }
+}

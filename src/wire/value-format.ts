@@ -1,0 +1,65 @@
+/**
+ * Values as bytes. A list also holds the _natives_: parts that only the structured clone of the platform can carry, such
+ * as shared memory, or that it carries faster, such as large buffers.
+ */
+export type Packed = Uint8Array | [bytes: Uint8Array, ...natives: unknown[]];
+
+export const isPacked = (message: unknown): message is Packed => ArrayBuffer.isView(message) || Array.isArray(message);
+
+/** What may travel to the other end. */
+export interface CloneRules {
+  /** Whether to refuse values that cloning would silently change. */
+  readonly checkClones?: boolean | undefined;
+  /** Where the other end is, unless it is in this process. */
+  readonly remote?: 'another process' | 'another machine' | undefined;
+}
+
+/** The byte before each value. */
+export const UNDEFINED = 0;
+export const NULL = 1;
+export const FALSE = 2;
+export const TRUE = 3;
+export const INTEGER = 4;
+export const FLOAT = 5;
+export const LATIN1 = 6;
+export const UTF16 = 7;
+export const BIGINT = 8;
+/** An object that this value has had before, by its number. */
+export const SEEN = 9;
+export const NATIVE = 10;
+export const DATE = 11;
+export const BYTES = 12;
+export const VIEW = 13;
+/** From here on, members follow. */
+export const RECORD = 14;
+export const ARRAY = 15;
+export const MAP = 16;
+export const SET = 17;
+/** A native error, and its cause. */
+export const ERROR = 18;
+
+/** Members below this depth follow after the value instead of inside it, so no value is too deep for a stack. */
+export const MAX_DEPTH = 100;
+
+/** The position in this list stands for the class of a view. */
+export const VIEWS: readonly string[] = [
+  'Buffer',
+  'DataView',
+  'Uint8Array',
+  'Int8Array',
+  'Uint8ClampedArray',
+  'Int16Array',
+  'Uint16Array',
+  'Int32Array',
+  'Uint32Array',
+  'Float16Array',
+  'Float32Array',
+  'Float64Array',
+  'BigInt64Array',
+  'BigUint64Array',
+];
+
+/** Both are undefined in browsers. An import would keep this file out of their bundles. */
+export const NodeBuffer: BufferConstructor | undefined = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
+export const isProxy: ((value: object) => boolean) | undefined =
+  globalThis.process?.getBuiltinModule?.('util').types.isProxy;

@@ -1,0 +1,300 @@
+import type { TransferList } from '../contract/transfer-list.js';
+import { ByteWriter } from './byte-writer.js';
+import { lossError, refusalOf } from './clone-error.js';
+import { isPlain, tagOf } from './clone-fault.js';
+import { findCloneLoss } from './find-clone-loss.js';
+import { coverOverlaps, type Span } from './overlapping-views.js';
+import { ShapeTable } from './shape-table.js';
+import * as format from './value-format.js';
+
+/** Texts and buffers of this size travel as natives, which saves copies. */
+const LARGE = 16_384;
+/** Among so few objects, a search is faster than a map. */
+const FEW_OBJECTS = 16;
+/** The natives that V8 writes as bytes. Others are handles of this process, which it would leave out without a word. */
+const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
+
+/**
+ * Writes many values into one message, each as it is at that moment and as if it travelled alone: they share no object.
+ * What arrives is what `structuredClone` gives, but for a `Buffer`, which stays one, and a view, which leaves the rest of
+ * its buffer behind. No depth is too much.
+ *
+ * Large buffers are not copied yet. So if it `hasNatives`, the message must be sent before code of the user runs.
+ */
+export class ValueWriter extends ByteWriter {
+  private natives: unknown[] = [];
+  private readonly shapes = new ShapeTable();
+  /** Buffers among the natives. */
+  private attached: Set<ArrayBuffer> | undefined;
+  private readonly rules: format.CloneRules;
+
+  // The rest is about the value that is being written.
+  private readonly fewSeen: (object | undefined)[] = [];
+  private manySeen: Map<object, number> | undefined;
+  private seenCount = 0;
+  private deferred: [tag: number, container: object][] | undefined;
+  private moved: TransferList | undefined;
+  private spans: Span[] | undefined;
+  private covers: Map<ArrayBuffer, Span> | undefined;
+  /** It has parts that are not plain data, so cloning may change it. */
+  private isExotic = false;
+
+  constructor(rules: format.CloneRules, home: Uint8Array = new Uint8Array(256)) {
+    super(home);
+    this.rules = rules;
+  }
+
+  get hasNatives(): boolean {
+    return this.natives.length > 0;
+  }
+
+  /**
+   * Adds a value. If it throws, nothing was added.
+   *
+   * @param moved - objects that will be transferred with the message
+   * @throws DOMException: `DataCloneError`, to which `cloneError` adds the path. Or what a getter throws.
+   */
+  write(value: unknown, moved?: TransferList, checkClones: boolean | undefined = this.rules.checkClones): void {
+    if (typeof value !== 'object' || value === null) return this.value(value, 0);
+    const { length } = this;
+    const natives = this.natives.length;
+    const shapes = this.shapes.count;
+    this.moved = moved;
+    try {
+      this.graph(value);
+      this.covers = this.spans && this.spans.length > 1 ? coverOverlaps(this.spans) : undefined;
+      if (this.covers) {
+        this.undo(length, natives, shapes);
+        this.graph(value);
+      }
+      if (this.isExotic && checkClones && findCloneLoss(value, moved)) throw lossError(value, moved);
+    } catch (error) {
+      this.undo(length, natives, shapes);
+      throw error;
+    } finally {
+      this.forgetObjects();
+      this.moved = this.covers = undefined;
+    }
+  }
+
+  /** Returns the message, and begins the next. */
+  take(): format.Packed {
+    const { natives } = this;
+    const bytes = this.takeBytes();
+    this.shapes.reset(0);
+    if (natives.length === 0) return bytes;
+    this.natives = [];
+    this.attached = undefined;
+    return [bytes, ...natives];
+  }
+
+  private undo(length: number, natives: number, shapes: number): void {
+    this.length = length;
+    for (const native of this.natives.splice(natives)) this.attached?.delete(native as ArrayBuffer);
+    this.shapes.reset(shapes);
+    this.forgetObjects();
+  }
+
+  private forgetObjects(): void {
+    for (let at = Math.min(this.seenCount, FEW_OBJECTS) - 1; at >= 0; at--) this.fewSeen[at] = undefined;
+    this.seenCount = 0;
+    this.manySeen = this.deferred = this.spans = undefined;
+    this.isExotic = false;
+  }
+
+  private graph(root: object): void {
+    this.object(root, 0);
+    // The list grows during this loop.
+    if (this.deferred) for (const [tag, container] of this.deferred) this.members(tag, container, 0);
+  }
+
+  private value(value: unknown, depth: number): void {
+    if (typeof value === 'number') this.number(value);
+    else if (typeof value === 'string') this.string(value);
+    else if (typeof value === 'object') value === null ? this.byte(format.NULL) : this.object(value, depth);
+    else if (typeof value === 'boolean') this.byte(value ? format.TRUE : format.FALSE);
+    else if (value === undefined) this.byte(format.UNDEFINED);
+    else if (typeof value === 'bigint') {
+      this.byte(format.BIGINT);
+      this.string(String(value));
+    } else throw refusalOf(value);
+  }
+
+  private string(text: string): void {
+    if (text.length < LARGE) this.text(text);
+    else this.attach(text);
+  }
+
+  private attach(native: unknown): void {
+    this.byte(format.NATIVE);
+    this.natives.push(native);
+  }
+
+  /** Writes a reference if this value has had the object before. Otherwise the object gets the next number. */
+  private repeats(object: object): boolean {
+    const { fewSeen, seenCount } = this;
+    let id = this.manySeen?.get(object);
+    if (!this.manySeen) for (let at = 0; at < seenCount; at++) if (fewSeen[at] === object) id = at;
+    if (id !== undefined) {
+      this.byte(format.SEEN);
+      this.size(id);
+      return true;
+    }
+    if (seenCount === FEW_OBJECTS) this.manySeen = new Map(fewSeen.map((each, at) => [each as object, at]));
+    if (this.manySeen) this.manySeen.set(object, seenCount);
+    else fewSeen[seenCount] = object;
+    this.seenCount++;
+    return false;
+  }
+
+  private object(object: object, depth: number): void {
+    if (this.repeats(object)) return;
+    if (format.isProxy?.(object)) throw refusalOf(object);
+    if (Array.isArray(object)) this.container(format.ARRAY, object, depth);
+    else if (Object.getPrototypeOf(object) === Object.prototype) this.container(format.RECORD, object, depth);
+    else if (ArrayBuffer.isView(object)) this.bufferView(object);
+    else this.instance(object, depth);
+  }
+
+  private instance(object: object, depth: number): void {
+    if (this.moved?.includes(object)) return this.attach(object);
+    // Tags also find objects of other realms.
+    const tag = tagOf(object);
+    // What the platform defines has a global name, or no properties.
+    const isOrdinary = tag === 'Object' || !(tag in globalThis || isBuiltIn(object));
+    if (isOrdinary && (isPlain(object) || Object.keys(object).length > 0))
+      return this.container(format.RECORD, object, depth);
+    this.isExotic = true;
+    if (tag === 'Map' || object instanceof Map) this.container(format.MAP, object, depth);
+    else if (tag === 'Set' || object instanceof Set) this.container(format.SET, object, depth);
+    else if (tag === 'Error' && Object.hasOwn(object, 'cause')) this.container(format.ERROR, object, depth);
+    else if (tag === 'ArrayBuffer') this.wholeBuffer(object as ArrayBuffer);
+    else if (tag === 'Date') {
+      this.byte(format.DATE);
+      this.number(Date.prototype.getTime.call(object));
+    } else this.native(object, depth);
+  }
+
+  private native(object: object, depth: number): void {
+    const { remote } = this.rules;
+    if (!remote && tagOf(object) === 'SharedArrayBuffer') return this.attach(object);
+    let copy: object;
+    try {
+      copy = structuredClone(object);
+    } catch (cause) {
+      throw refusalOf(object, undefined, cause);
+    }
+    if (isPlain(copy)) return this.container(format.RECORD, copy, depth);
+    if (remote && !PORTABLE.test(tagOf(copy))) throw refusalOf(object, `cannot be sent to ${remote}`);
+    this.attach(copy);
+  }
+
+  private container(tag: number, container: object, depth: number): void {
+    this.byte(tag);
+    if (tag === format.ERROR) this.natives.push(withoutCause(container as Error));
+    if (depth < format.MAX_DEPTH) return this.members(tag, container, depth + 1);
+    this.deferred ??= [];
+    this.deferred.push([tag, container]);
+  }
+
+  private members(tag: number, container: object, depth: number): void {
+    if (tag === format.RECORD) this.fields(container as Record<string, unknown>, depth);
+    else if (tag === format.ARRAY) this.elements(container as unknown[], depth);
+    else if (tag === format.ERROR) this.value((container as Error).cause, depth);
+    else if (tag === format.SET) this.list([...Set.prototype.values.call(container)], depth);
+    else {
+      const members: unknown[] = [];
+      Map.prototype.forEach.call(container, (value, key) => members.push(key, value));
+      this.list(members, depth);
+    }
+  }
+
+  private fields(record: Record<string, unknown>, depth: number): void {
+    const keys = Object.keys(record);
+    const shape = this.shapes.idOf(keys);
+    this.size(shape);
+    if (shape === 0) this.list(keys, depth);
+    // It may have symbols as keys.
+    if (keys.length === 0) this.isExotic = true;
+    for (let at = 0; at < keys.length; at++) this.value(record[keys[at] as string], depth);
+  }
+
+  private elements(array: unknown[], depth: number): void {
+    const values = Object.values(array);
+    // Gaps and names, as in the result of a regular expression, can make up for each other in the count.
+    const isDense =
+      values.length === array.length &&
+      (!array.includes(undefined) || Object.keys(array).at(-1) === `${array.length - 1}`);
+    this.byte(isDense ? format.TRUE : format.FALSE);
+    if (isDense) return this.list(values, depth);
+    this.size(array.length);
+    this.fields(array as unknown as Record<string, unknown>, depth);
+  }
+
+  private list(values: readonly unknown[], depth: number): void {
+    this.size(values.length);
+    for (let at = 0; at < values.length; at++) this.value(values[at], depth);
+  }
+
+  private bufferView(view: ArrayBufferView): void {
+    const buffer = view.buffer as ArrayBuffer;
+    if (isDetached(buffer)) throw refusalOf(view, DETACHED);
+    const { byteOffset: from, byteLength } = view;
+    const isShared = tagOf(buffer) === 'SharedArrayBuffer';
+    if (isShared && this.rules.remote) throw refusalOf(view, `cannot share its memory with ${this.rules.remote}`);
+    let span: Span | undefined = { buffer, from, to: from + byteLength };
+    const cover = this.covers?.get(buffer);
+    if (cover && cover.from <= from && span.to <= cover.to) span = cover;
+    if (isShared || this.moved?.includes(buffer) || span.to - span.from === buffer.byteLength) span = undefined;
+    const name = Reflect.get(Uint8Array.prototype, Symbol.toStringTag, view) ?? 'DataView';
+    this.byte(format.VIEW);
+    this.byte(format.NodeBuffer?.isBuffer(view) ? 0 : format.VIEWS.indexOf(name));
+    this.number(from - (span?.from ?? 0));
+    this.number(byteLength);
+    if (this.repeats(span ?? buffer)) return;
+    if (span) this.memory(span);
+    else if (isShared || this.moved?.includes(buffer)) this.attach(buffer);
+    else this.wholeBuffer(buffer);
+  }
+
+  private wholeBuffer(buffer: ArrayBuffer): void {
+    if (isDetached(buffer)) throw refusalOf(buffer, DETACHED);
+    if ((buffer as { resizable?: boolean }).resizable) this.native(buffer, 0);
+    else this.memory({ buffer, from: 0, to: buffer.byteLength });
+  }
+
+  private memory(span: Span): void {
+    const { buffer, from, to } = span;
+    this.spans ??= [];
+    this.spans.push(span);
+    if (to - from < LARGE) {
+      this.byte(format.BYTES);
+      return this.raw(new Uint8Array(buffer, from, to - from));
+    }
+    this.attached ??= new Set();
+    const isOwn = to - from === buffer.byteLength && !this.attached.has(buffer);
+    if (isOwn) this.attached.add(buffer);
+    this.attach(isOwn ? buffer : copyOfBytes(new Uint8Array(buffer, from, to - from)));
+  }
+}
+
+const DETACHED = 'cannot be cloned: its memory was moved before and is detached';
+
+const isBuiltIn = (object: object): boolean =>
+  object instanceof Map || object instanceof Set || object instanceof Error;
+
+/** Unlike `slice`, this does not fill the new memory with zeros first. */
+export const copyOfBytes = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
+
+/** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
+export function isDetached(buffer: ArrayBuffer): boolean {
+  try {
+    return buffer.byteLength === 0 && !new Uint8Array(buffer);
+  } catch {
+    return true;
+  }
+}
+
+function withoutCause({ name, message, stack }: Error): Error {
+  return structuredClone(Object.assign(new Error(message || undefined), { name, stack }));
+}
