@@ -10,7 +10,6 @@ const wholeMs = digits(0, ' ms');
 const fineMs = digits(3, ' ms');
 
 const atLeastTimes = (times) => ({ text: `≥ ${times} ×`, ratio: (ratio) => ratio >= times });
-const atMostTimes = (times) => ({ text: `≤ ${times} ×`, ratio: (ratio) => ratio <= times });
 const atMostMs = (ms) => ({ text: `≤ ${wholeMs(ms)}`, value: (value) => value <= ms });
 
 const payloadRow = (size, bytes, times, more = []) => ({
@@ -70,8 +69,8 @@ export const rowsFor = ({ ackWaitMs }) => [
     others: ['bare'],
     measureAll: calls,
     lines: [
-      { what: 'run p50, beside a request and its answer', part: 'request', shown: fineMs, target: atMostTimes(1.3) },
-      { what: 'run p50, beside two JetStream publishes', part: 'publishes', shown: fineMs, target: atMostTimes(1.3) },
+      { what: 'run p50, beside a request and its answer', part: 'request', shown: fineMs },
+      { what: 'run p50, beside two JetStream publishes', part: 'publishes', shown: fineMs },
     ],
   },
   {

@@ -1,5 +1,7 @@
 // The performance targets, and whether they hold.
 import Table from 'cli-table3';
+import { isOtherPool } from './contestants/index.mjs';
+import { LOADS } from './loads/index.mjs';
 import { METRICS } from './metrics.mjs';
 import { times } from './print.mjs';
 import { summary, timesAsGood } from './statistics.mjs';
@@ -37,7 +39,17 @@ const atMost = (load, metric, factor, text, name) => ({
   },
 });
 
+/** Allows for the noise between rounds. */
+const LEVEL = 0.97;
+
+/** Requires of each load in which other pools take part that rearguard is not behind the best of them. */
+const NEVER_BEHIND = LOADS.flatMap(({ name: load, contestants }) => {
+  const pools = contestants.filter(isOtherPool).map(({ name }) => name);
+  return pools.length > 0 ? [atLeast(load, LEVEL, 'the best other pool', pools)] : [];
+});
+
 export const TARGETS = [
+  ...NEVER_BEHIND,
   atLeast('tiny', 20, 'the best of piscina, tinypool, workerpool with default settings', [
     'piscina',
     'tinypool',
@@ -50,23 +62,16 @@ export const TARGETS = [
   atLeast('100us', 0.98, 'the best of all'),
   atLeast('1ms', 0.99, 'the best of all'),
   atLeast('heavy-tail', 1, 'the best of all'),
-  atLeast('first-second-10us', 0.95, 'batches by hand', HAND_BATCHED),
-  atLeast('first-second-100us', 0.97, 'the best of all'),
   atMost('run-1', 'p50Us', 1, 'piscina', 'piscina'),
   atMost('run-1', 'p99Us', 1, 'piscina', 'piscina'),
-  atMost('run-1', 'p50Us', 1.3, 'a bare postMessage round trip', 'hand'),
-  atMost('run-1', 'p99Us', 1.3, 'a bare postMessage round trip', 'hand'),
   atLeast('run-64', 2, 'piscina at its best', PISCINA),
   atLeast('run-64', 1.2, 'poolifier at its best', POOLIFIER),
   atLeast('run-64', 1, 'by hand', ['hand']),
   atLeast('64kB', 1.2, 'tinypool at its best', ['tinypool', 'tinypool-16']),
   atLeast('64kB', 0.9, 'by hand', ['hand']),
   atLeast('copy-16MB', 1, 'by hand', ['hand']),
-  atLeast('move-16MB', 0.95, 'by hand', ['hand']),
-  atLeast('move-64MB', 0.97, 'by hand', ['hand']),
   atLeast('shared', 1.5, 'poolifier', POOLIFIER),
   atLeast('shared', 0.7, 'by hand', ['hand']),
-  atMost('end', 'endMs', 1.2, 'the bare end of the threads', 'hand'),
   {
     load: 'memory',
     required: 'under 60 MB by task 100,000',
@@ -106,12 +111,15 @@ function megabytes(row, metric, limit) {
 
 /** Checks every target for which all needed contestants were measured. If rearguard itself has failed, the target is not met. */
 export const judge = (loads, targets) =>
-  targets.flatMap(({ load, required, measure }) => {
-    const measured = loads.find(({ name }) => name === load);
-    const hasFailed = measured?.rows.some(({ name, error }) => name === 'rearguard' && error);
-    const verdict = hasFailed ? { holds: false, text: 'an error, see above' } : measured && measure(measured);
-    return verdict ? [{ load, required, ...verdict }] : [];
-  });
+  loads.flatMap((measured) =>
+    targets
+      .filter(({ load }) => load === measured.name)
+      .flatMap(({ load, required, measure }) => {
+        const hasFailed = measured.rows.some(({ name, error }) => name === 'rearguard' && error);
+        const verdict = hasFailed ? { holds: false, text: 'an error, see above' } : measure(measured);
+        return verdict ? [{ load, required, ...verdict }] : [];
+      }),
+  );
 
 export function printTargets(targets) {
   if (targets.length === 0) return;

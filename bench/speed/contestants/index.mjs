@@ -42,4 +42,6 @@ export const contestant = (name, setting) => {
   return { ...found, setting: { ...found.setting, ...setting } };
 };
 
+export const isOtherPool = ({ file }) => file !== 'rearguard' && !file.startsWith('hand');
+
 export const contestants = (...names) => names.map((name) => contestant(name));
