@@ -8,6 +8,7 @@ const BENCHES = {
   journal: async () => (await import('./journal/index.mjs')).journal,
   many: async () => (await import('./many/index.mjs')).many,
   nats: async () => (await import('./nats/index.mjs')).nats,
+  neighbours: async () => (await import('./neighbours/index.mjs')).neighbours,
   processes: async () => (await import('./processes/index.mjs')).processes,
   status: async () => (await import('./status.mjs')).status,
   recycle: async () => (await import('./recycle.mjs')).recycle,

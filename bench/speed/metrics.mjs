@@ -12,6 +12,7 @@ export const METRICS = {
   p50Us: { label: 'p50 µs', isHigherBetter: false, show: fixed(1) },
   p99Us: { label: 'p99 µs', isHigherBetter: false, show: fixed(1) },
   endMs: { label: 'ms', isHigherBetter: false, show: fixed(1) },
+  longestMs: { label: 'longest call ms', isHigherBetter: false, show: fixed(1) },
   againMs: { label: 'kill → again ms', isHigherBetter: false, show: fixed(1) },
   startMs: { label: 'pool → first task ms', isHigherBetter: false, show: fixed(1) },
   used: { label: 'used up', isHigherBetter: true, show: whole },

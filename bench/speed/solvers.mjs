@@ -18,6 +18,11 @@ const SOLVERS = (give) => ({
   spin: ({ a, turns }) => (burn(turns) === 0.5 ? -1 : a),
   // This must be an `async` function, because poolifier checks for that.
   wait: async ({ a, ms }) => wait(ms, a),
+  /** Blocks its thread without using a processor, so that the result does not depend on how many there are. */
+  block({ ms }) {
+    if (ms > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+    return ms;
+  },
   echo: ({ a, payload }) => ({ a, payload }),
   touch({ buffer }) {
     const bytes = new Uint8Array(buffer);

@@ -8,6 +8,7 @@ export async function open({ size, concurrency, setting }) {
   return {
     stream: (tasks, take) => finished(pool.solve(tasks), take),
     call: (task, transfer) => pool.run(task, transfer && { transfer }),
+    callUrgent: (task) => pool.run(task, { priority: 100 }),
     close: () => pool.close(),
   };
 }
