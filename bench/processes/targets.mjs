@@ -1,6 +1,6 @@
 import { times } from '../speed/print.mjs';
 import { summary } from '../speed/statistics.mjs';
-import { atLeast, finished } from '../speed/targets.mjs';
+import { atLeast, finished, KEEPS_SPEED } from '../speed/targets.mjs';
 import { OWN, THREADS } from './contestants.mjs';
 import { LOADS } from './loads.mjs';
 
@@ -26,6 +26,7 @@ const alone = (load, required, judged) => ({
 });
 
 export const TARGETS = [
+  KEEPS_SPEED,
   atLeast('tiny', 10, BEST, PEERS),
   atLeast('tiny', 0.4, OWN_THREADS, [THREADS.name]),
   atLeast('1ms', 1, BEST, PEERS),

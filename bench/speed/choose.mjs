@@ -1,4 +1,6 @@
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 
 const FULL = { rounds: 5, boxMs: 300, warmMs: 500 };
@@ -22,12 +24,17 @@ export function choose(args, all, more) {
   if (!Number.isSafeInteger(rounds) || rounds < 1)
     refuse(`--rounds must be a whole number from 1: got ${values.rounds}`);
   else if (!(boxMs >= 10)) refuse(`--ms must be a number from 10: got ${values.ms}`);
+  else if (values.before !== undefined && !existsSync(resolve(values.before, 'dist/node/index.js')))
+    refuse(`--before must be a checkout of rearguard that has been built: got ${values.before}`);
   else if (loadNames && only) {
     const loads = all
       .filter((load) => loadNames.some((name) => isCalled(load, name)))
       .map((load) => ({
         load,
-        contestants: load.contestants.filter((each) => only.some((name) => isCalled(each, name))),
+        contestants: withBefore(
+          load.contestants.filter((each) => only.some((name) => isCalled(each, name))),
+          values.before,
+        ),
       }))
       .filter(({ contestants }) => contestants.length > 0);
     if (!isInstalled(loads))
@@ -42,6 +49,18 @@ export function choose(args, all, more) {
       };
   }
   return undefined;
+}
+
+/** Adds another checkout after rearguard, with the same settings. */
+function withBefore(contestants, folder) {
+  if (folder === undefined) return contestants;
+  const other = {
+    name: 'before',
+    label: 'other build',
+    sameAs: 'rearguard',
+    build: pathToFileURL(resolve(folder)).href,
+  };
+  return contestants.flatMap((each) => (each.name === other.sameAs ? [each, { ...each, ...other }] : [each]));
 }
 
 const contestantsOf = (loads) => [
@@ -71,6 +90,7 @@ const isInstalled = (loads) =>
 const OPTIONS = {
   loads: { type: 'string' },
   only: { type: 'string' },
+  before: { type: 'string' },
   rounds: { type: 'string' },
   ms: { type: 'string' },
   quick: { type: 'boolean' },

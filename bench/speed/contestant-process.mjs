@@ -7,8 +7,8 @@ const LOADS = new URL('./loads/index.mjs', import.meta.url).href;
 
 /** Starts the process of a contestant for a load. It can measure any number of times. `from` is the module that lists the load. */
 export async function openProcess(load, contestant, { patienceMs = 30_000, from = LOADS } = {}) {
-  const child = fork(CHILD, [load.name, contestant.name, from], {
-    env: { ...process.env, BENCH_SOLVER: load.solver },
+  const child = fork(CHILD, [load.name, contestant.sameAs ?? contestant.name, from], {
+    env: { ...process.env, BENCH_SOLVER: load.solver, BENCH_BUILD: contestant.build },
     execArgv: [...process.execArgv, ...(load.flags ?? [])],
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   });

@@ -1,5 +1,5 @@
 // Compares the speed of rearguard with other pools and with code written by hand.
-//   npm run bench -- [--loads tiny,10us] [--only rearguard,hand] [--rounds 5] [--quick] [--json] [--save FILE] [--list]
+//   npm run bench -- [--loads tiny,10us] [--only rearguard,hand] [--before FOLDER] [--rounds 5] [--quick] [--json] [--save FILE] [--list]
 import { choose } from './choose.mjs';
 import { compare } from './compare.mjs';
 import { LOADS } from './loads/index.mjs';

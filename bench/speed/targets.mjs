@@ -10,7 +10,7 @@ const HAND_BATCHED = ['hand-256', 'hand-1024', 'hand-tuned'];
 const PISCINA = ['piscina', 'piscina-16'];
 const POOLIFIER = ['poolifier', 'poolifier-tuned'];
 
-/** Requires rearguard to be at least `factor` times as good as the best of `names`, or of all others. */
+/** Requires rearguard to be at least `factor` times as good as the best of `names`, or of all others but another build. */
 export const atLeast = (load, factor, text, names) => ({
   load,
   required: `≥ ${factor} × ${text}`,
@@ -19,7 +19,7 @@ export const atLeast = (load, factor, text, names) => ({
     if (mine?.name !== 'rearguard') return undefined;
     const better = METRICS[metric].isHigherBetter ? 1 : -1;
     const [best] = others
-      .filter(({ name }) => names?.includes(name) ?? true)
+      .filter(({ name }) => names?.includes(name) ?? name !== 'before')
       .sort((one, other) => better * (summary(other, metric).median - summary(one, metric).median));
     if (!best) return undefined;
     const ratio = timesAsGood(mine, best, metric, METRICS[metric].isHigherBetter);
@@ -48,8 +48,12 @@ const NEVER_BEHIND = LOADS.flatMap(({ name: load, contestants }) => {
   return pools.length > 0 ? [atLeast(load, LEVEL, 'the best other pool', pools)] : [];
 });
 
+/** Judged only with `--before`. */
+export const KEEPS_SPEED = atLeast('tiny', 0.8, 'the other build', ['before']);
+
 export const TARGETS = [
   ...NEVER_BEHIND,
+  KEEPS_SPEED,
   atLeast('tiny', 20, 'the best of piscina, tinypool, workerpool with default settings', [
     'piscina',
     'tinypool',

@@ -1,5 +1,5 @@
-import { openPool, workerPool } from '../../../dist/node/index.js';
-
+// `BENCH_BUILD` is the address of the checkout that `--before` names.
+const { openPool, workerPool } = await import(`${process.env.BENCH_BUILD ?? '../../..'}/dist/node/index.js`);
 const worker = new URL('../workers/rearguard.mjs', import.meta.url);
 
 /** Uses the defaults, except for the size and concurrency of the load, and for `isolation` if processes are compared. */

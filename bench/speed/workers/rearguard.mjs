@@ -1,4 +1,5 @@
-import { exposeSolver, transfer } from '../../../dist/node/worker.js';
 import { solverOf } from '../solvers.mjs';
+
+const { exposeSolver, transfer } = await import(`${process.env.BENCH_BUILD ?? '../../..'}/dist/node/worker.js`);
 
 export default exposeSolver(solverOf((buffer) => transfer(buffer, [buffer])));
