@@ -1,3 +1,4 @@
+import { setTimeout as wait } from 'node:timers/promises';
 import { OWN } from '../processes/contestants.mjs';
 import { contestant } from '../speed/contestants/index.mjs';
 
@@ -6,8 +7,8 @@ const CALLERS = 32;
 const LONG_MS = 500;
 const QUICK_TASKS = 20_000;
 const SLOW_MS = 50;
-/** Enough for several turns of each worker. A pool that makes the call wait for all of them takes a second. */
-const SLOW_TASKS = 20 * SIZE;
+const URGENT_CALLS = 10;
+const GIVE_UP_MS = 2_000;
 
 /** Makes instant calls from many callers, while one more caller makes long calls, one at a time. */
 async function besideLongCalls(pool, { boxMs }) {
@@ -31,21 +32,23 @@ async function besideLongCalls(pool, { boxMs }) {
   return { longestMs, rate: (calls / (performance.now() - startedAt)) * 1000 };
 }
 
-/** Streams quick tasks and then slow ones. Once the first slow one is done, it makes one call with priority. */
-async function behindSlowStream(pool) {
+/** Streams instant tasks and then slow ones without end. Once the first of these is done, it makes calls with priority, one at a time. */
+async function behindSlowStream({ contestant: { open }, crew }) {
   function* tasks() {
-    for (let at = 0; at < QUICK_TASKS + SLOW_TASKS; at++) yield { ms: at < QUICK_TASKS ? 0 : SLOW_MS };
+    for (let at = 0; ; at++) yield { ms: at < QUICK_TASKS ? 0 : SLOW_MS };
   }
-  const callUrgent = async () => {
+  const pool = await open(crew);
+  await new Promise((isSlow, reject) => pool.stream(tasks(), (ms) => ms > 0 && isSlow()).catch(reject));
+  let longestMs = 0;
+  for (let call = 0; call < URGENT_CALLS && longestMs < GIVE_UP_MS / 2; call++) {
+    // Not a multiple of a slow task, so that the calls meet the running tasks at different points.
+    await wait(1.3 * SLOW_MS);
     const calledAt = performance.now();
-    await pool.callUrgent({ ms: 0 });
-    return performance.now() - calledAt;
-  };
-  let waited;
-  await pool.stream(tasks(), (ms) => {
-    if (ms > 0) waited ??= callUrgent();
-  });
-  return { longestMs: await waited };
+    await Promise.race([pool.callUrgent({ ms: 0 }), wait(GIVE_UP_MS)]);
+    longestMs = Math.max(longestMs, performance.now() - calledAt);
+  }
+  await pool.terminate();
+  return { longestMs };
 }
 
 const sized = (...contestants) => contestants.map((each) => ({ ...each, size: SIZE }));
@@ -69,6 +72,7 @@ export const LOADS = [
       name: `priority-${kind}`,
       title: `${SIZE} ${kind}: a call with priority, after a stream has turned from instant tasks to tasks of ${SLOW_MS} ms`,
       metrics: ['longestMs'],
+      isMission: true,
       limitMs: SLOW_MS + 50,
       contestants: sized(own),
       measure: behindSlowStream,

@@ -10,6 +10,7 @@ export async function open({ size, concurrency, setting }) {
     call: (task, transfer) => pool.run(task, transfer && { transfer }),
     callUrgent: (task) => pool.run(task, { priority: 100 }),
     close: () => pool.close(),
+    terminate: () => pool.terminate(),
   };
 }
 
