@@ -1,0 +1,192 @@
+import fc from 'fast-check';
+import { openPool, type Pool, type PoolOptions, type TaskError } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { carelessSolver, SHAPES, WAYS } from '../fixtures/careless-solver.mjs';
+import { all, fixture } from '../support/mission.js';
+import { type CarelessTask, Ledger, plainLoop, sharedBy, textOf } from '../support/plain-loop.js';
+import { runs, runsMs } from '../support/property-runs.js';
+
+type CarelessPool = Pool<CarelessTask, unknown>;
+
+/** Tasks of one kind in a row. The pool packs these more tightly than mixed ones. */
+interface Stretch {
+  readonly count: number;
+  readonly way: string;
+  readonly shape: string;
+  readonly steps: number;
+  /** Whether its tasks hold the same options object. Without one they are flat records. */
+  readonly hasOptions: boolean;
+}
+
+interface Program {
+  readonly stretches: readonly Stretch[];
+  /** `results` does not know the task of a result, but takes the shortest path through the pool. */
+  readonly consumer: 'results' | 'processResult' | 'calls';
+  readonly ordered?: boolean;
+  readonly resultCapacity?: number | undefined;
+  /** Positions among all tasks, modulo their number. */
+  readonly slowAt?: readonly number[];
+  readonly crashAt?: number | undefined;
+}
+
+const NEED_STREAM = ['generator', 'asyncGenerator', 'observable', 'enqueue'];
+/** Between the `return` of such a solver and the moment when its promise says so, another task may run. */
+const AWAITING = ['afterAwait', 'asyncGenerator'];
+/** More than a worker may send without new credit, and more reports than are sent at once. */
+const MANY_STEPS = 80;
+
+function tasksOf({ stretches, slowAt = [], crashAt }: Program): CarelessTask[] {
+  const options = { uses: [] };
+  const kinds = stretches.flatMap(({ count, hasOptions, ...kind }) =>
+    Array.from({ length: kind.steps === MANY_STEPS ? Math.min(count, 3) : count }, () => ({
+      ...kind,
+      ...(hasOptions && { options }),
+    })),
+  );
+  const mishaps = new Map(slowAt.map((at) => [at % kinds.length, 'slow']));
+  if (crashAt !== undefined) mishaps.set(crashAt % kinds.length, 'crash');
+  return kinds.map((kind, at) => ({ id: `${at}`, mishap: mishaps.get(at) ?? 'none', ...kind }));
+}
+
+async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: Program) {
+  const { consumer, ordered, resultCapacity } = program;
+  const ledger = new Ledger();
+  const onProgress = (value: unknown, task: CarelessTask) => ledger.of(task).reports.push(value);
+  const keep = (value: unknown, task: CarelessTask) => {
+    ledger.of(task).results.push(value);
+    return value;
+  };
+  const fail = (error: Error, task: CarelessTask) => ledger.of(task).thrown.push(error.cause);
+  if (consumer === 'calls') {
+    const calls = tasks.map((task) =>
+      pool.run(task, task.way === 'report' ? { onProgress: (value) => onProgress(value, task) } : {}).then(
+        (value) => [keep(value, task)],
+        (error: TaskError) => {
+          fail(error, task);
+          return [];
+        },
+      ),
+    );
+    return { ledger, results: (await Promise.all(calls)).flat() };
+  }
+  const results$ = pool.solve(tasks, {
+    ordered,
+    resultCapacity,
+    deadLetters: { next: ({ error, task }) => fail(error, task) },
+    ...(tasks.some(({ way }) => way === 'report') && { onProgress }),
+    ...(consumer === 'processResult' && { processResult: keep }),
+  });
+  return { ledger, results: await all(results$) };
+}
+
+async function expectSameAsPlainLoop(pool: CarelessPool, program: Program): Promise<void> {
+  const tasks = tasksOf(program);
+  const expected = await plainLoop(tasks);
+  const { ledger, results } = await throughPool(pool, tasks, program);
+  const wrong: object[] = [];
+  for (const [id, due] of expected) {
+    const got = ledger.get(id) ?? { results: [], reports: [], thrown: [] };
+    const compare = (what: string, values: unknown[], dueValues: unknown[]): void => {
+      const [texts, dueTexts] = [values.map(textOf), dueValues.map(textOf)];
+      const at = [...texts.keys(), texts.length].find((step) => texts[step] !== dueTexts[step]);
+      if (at !== undefined) wrong.push({ task: tasks[Number(id)] ?? id, what, at, got: texts[at], due: dueTexts[at] });
+    };
+    if (program.consumer !== 'results') compare('result', got.results, due.results);
+    compare('thrown', got.thrown, due.thrown);
+    // Any report but the last may be replaced by the next one.
+    compare('last report', got.reports.slice(-1), due.reports.slice(-1));
+    const dueReports = new Set(due.reports.map(textOf));
+    compare(
+      'report',
+      got.reports.filter((report) => !dueReports.has(textOf(report))),
+      [],
+    );
+  }
+  expect(wrong.slice(0, 3)).toEqual([]);
+
+  const [texts, dueTexts] = [results.map(textOf), [...expected.values()].flatMap((due) => due.results.map(textOf))];
+  // The place of child tasks depends on how far the scheduler was pulled.
+  const hasOrder = program.ordered && expected.size === tasks.length;
+  expect(hasOrder ? texts : texts.sort()).toEqual(hasOrder ? dueTexts : dueTexts.sort());
+
+  const others = [...ledger.values()].flatMap(({ reports, thrown }) => [...reports, ...thrown]);
+  expect(sharedBy([tasks, ...results, ...others]).slice(0, 3)).toEqual([]);
+  expect(tasks).toEqual(tasksOf(program));
+}
+
+function programs(ways: readonly string[], canCrash: boolean): fc.Arbitrary<Program> {
+  const position = fc.nat(999);
+  return fc.constantFrom('results', 'processResult', 'calls').chain((consumer) =>
+    fc.record({
+      consumer: fc.constant(consumer),
+      stretches: fc.array(
+        fc.record({
+          count: fc.oneof(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 10, max: 60 })),
+          way: fc.constantFrom(...ways.filter((way) => consumer !== 'calls' || !NEED_STREAM.includes(way))),
+          shape: fc.constantFrom(...SHAPES),
+          steps: fc.constantFrom(1, 2, 3, MANY_STEPS),
+          hasOptions: fc.boolean(),
+        }),
+        { minLength: 1, maxLength: 6 },
+      ),
+      ordered: fc.boolean().map((ordered) => ordered && consumer !== 'calls'),
+      resultCapacity: fc.constantFrom(undefined, undefined, 8),
+      slowAt: fc.oneof(fc.constant([]), fc.array(position, { maxLength: 2 })),
+      crashAt: fc.oneof({ arbitrary: fc.constant(undefined), weight: 6 }, { arbitrary: position, weight: +canCrash }),
+    }),
+  );
+}
+
+const SETTINGS: [string, string, PoolOptions<CarelessTask>, readonly string[]][] = [
+  ['default options', 'careless', { size: 2 }, WAYS],
+  ['concurrency', 'careless', { size: 1, concurrency: 4, batch: 16 }, WAYS.filter((way) => !AWAITING.includes(way))],
+  ['a batch solver', 'careless-batch', { size: 1, window: { size: 16, withinMs: 0 } }, ['return', 'enqueue']],
+];
+
+const POOLS = [
+  ...(['thread', 'process'] as const).flatMap((isolation) =>
+    SETTINGS.map(([setting, file, options, ways]) => ({
+      name: `a ${isolation} pool with ${setting}`,
+      open: (): CarelessPool => openPool(fixture(`${file}.worker.mjs`), { ...options, isolation }),
+      ways,
+      canCrash: true,
+    })),
+  ),
+  {
+    name: 'an inline worker',
+    open: (): CarelessPool => openPool(inlineWorker<CarelessTask, unknown>(carelessSolver(false)), { size: 1 }),
+    ways: WAYS,
+    canCrash: false,
+  },
+];
+
+describe.each(POOLS)('$name gives what a plain loop with structuredClone gives', ({ open, ways, canCrash }) => {
+  // All programs share one pool, because batches grow only after many quick tasks.
+  let pool: CarelessPool;
+  beforeAll(async () => {
+    pool = open();
+    const quick = { count: 500, way: 'return', shape: 'number', steps: 1, hasOptions: false };
+    await all(pool.solve(tasksOf({ stretches: [quick], consumer: 'results' })));
+  });
+  afterAll(() => pool.close());
+
+  it.each(ways)('for every shape of value: %s', async (way) => {
+    const stretches = SHAPES.map((shape) => ({ count: 6, way, shape, steps: 2, hasOptions: false }));
+    const long = { count: 1, way, shape: 'record', steps: MANY_STEPS, hasOptions: false };
+    await expectSameAsPlainLoop(pool, { stretches: [...stretches, long], consumer: 'processResult' });
+  });
+
+  it.each(['processResult', 'calls'] as const)('for tasks that hold one options object: %s', async (consumer) => {
+    const stretches = [{ count: 100, way: 'return', shape: 'number', steps: 1, hasOptions: true }];
+    await expectSameAsPlainLoop(pool, { stretches, consumer });
+  });
+
+  it('for any program', { timeout: runsMs(60_000) }, async () => {
+    // The same program makes other batches the next time, so shrinking would mislead.
+    await fc.assert(
+      fc.asyncProperty(programs(ways, canCrash), (program) => expectSameAsPlainLoop(pool, program)),
+      { ...runs(12), endOnFailure: true },
+    );
+  });
+});
