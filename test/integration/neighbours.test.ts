@@ -1,0 +1,159 @@
+import { openPool, type Pool, type PoolOptions, TaskError, WorkerLostError } from 'rearguard';
+import { ReplaySubject, take, tap } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
+import { all, type Deed, echoes, fixture, until, workersIn } from '../support/mission.js';
+
+const upTo = (count: number): number[] => [...Array(count).keys()];
+const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
+
+describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
+  /** Opens a pool whose workers are all ready, and whose batches have grown. */
+  async function warmPool(options: PoolOptions & { size: number }): Promise<Pool<Deed, unknown>> {
+    const pool = openPool<Deed, unknown>(fixture('neighbours.worker.mjs'), { isolation, ...options });
+    onTestFinished(() => pool.terminate());
+    await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
+    await all(pool.solve(echoes(3_000)));
+    for (let burst = 0; burst < 10; burst++) await Promise.all(echoes(50).map((task) => pool.run(task)));
+    return pool;
+  }
+
+  function closedGate(): Gate {
+    const held = gate(isolation === 'process' ? 'process' : undefined);
+    onTestFinished(() => held.open());
+    return held;
+  }
+
+  /** Subscribes at once. `first(count)` resolves when so many results are there, `end` when all are. */
+  function watch(pool: Pool<Deed, unknown>, tasks: Deed[], ordered = false) {
+    const seen$ = new ReplaySubject<unknown>();
+    pool.solve(tasks, { ordered }).subscribe(seen$);
+    return { first: (count: number) => all(seen$.pipe(take(count))), end: () => all(seen$) };
+  }
+
+  describe('nothing waits behind a blocked task', () => {
+    it.each([false, true])('results that its worker has finished arrive (ordered: %s)', async (ordered) => {
+      const pool = await warmPool({ size: 1 });
+      const held = closedGate();
+      const stream = watch(pool, [...echoes(10), { do: 'block', gate: held.cells, value: 10 }], ordered);
+      expect(await stream.first(10)).toEqual(upTo(10));
+      held.open();
+      expect(await stream.end()).toEqual(upTo(11));
+    });
+
+    it.each(['auto', 16] as const)('calls before and after it are answered (batch: %s)', async (batch) => {
+      const pool = await warmPool({ size: 2, batch });
+      const held = closedGate();
+      const tasks = echoes(41).with(10, { do: 'block', gate: held.cells, value: 10 });
+      const calls = tasks.map((task) => pool.run(task));
+      expect(await Promise.all(calls.toSpliced(10, 1))).toEqual(upTo(41).toSpliced(10, 1));
+      held.open();
+      expect(await calls[10]).toBe(10);
+    });
+
+    it('the rest of its stream is solved', async () => {
+      const pool = await warmPool({ size: 2 });
+      const held = closedGate();
+      const stream = watch(pool, echoes(3_000).with(1_500, { do: 'block', gate: held.cells, value: 1_500 }));
+      expect(sorted(await stream.first(2_999))).toEqual(upTo(3_000).toSpliced(1_500, 1));
+      held.open();
+      expect(sorted(await stream.end())).toEqual(upTo(3_000));
+    });
+
+    it('values that its generator has yielded arrive', async () => {
+      const pool = await warmPool({ size: 1 });
+      const held = closedGate();
+      const values = [1, { two: 2 }, [3]];
+      const stream = watch(pool, [{ do: 'yieldThenBlock', gate: held.cells, values }]);
+      expect(await stream.first(3)).toEqual(values);
+      held.open();
+      expect(await stream.end()).toEqual(values);
+    });
+  });
+
+  describe('when tasks turn slow after many quick ones', () => {
+    it('every worker gets one of them', async () => {
+      const pool = await warmPool({ size: 4 });
+      const held = closedGate();
+      const slow = upTo(12).map((at) => ({ do: 'block', gate: held.cells, value: 3_000 + at }));
+      const stream = watch(pool, [...echoes(3_000), ...slow]);
+      await held.arrived(4);
+      held.open();
+      expect(sorted(await stream.end())).toEqual(upTo(3_012));
+    });
+
+    it('only a few of them begin before a call with priority', async () => {
+      const size = 2;
+      const pool = await warmPool({ size });
+      const turnstile = closedGate();
+      const slow = upTo(60).map(() => ({ do: 'turnstile', gate: turnstile.cells, ms: 30 }));
+      // A slow task passes only when the one before has been heard of, so a busy main thread lets no more of them by.
+      const results$ = pool
+        .solve([...echoes(3_000), ...slow])
+        .pipe(tap((value) => value === 'slow' && turnstile.open()));
+      const stream = results$.subscribe({ error: () => undefined });
+      onTestFinished(() => {
+        stream.unsubscribe();
+        for (const _ of slow) turnstile.open();
+      });
+      await turnstile.arrived(size);
+      const call = pool.run({ do: 'arrivals', gate: turnstile.cells }, { priority: 100 });
+      turnstile.open();
+      expect(await call).toBeLessThanOrEqual(3 * size);
+    });
+  });
+
+  describe('a task does not share the fate of its neighbour', () => {
+    it.each([false, true])('results before a failed task are delivered (ordered: %s)', async (ordered) => {
+      const pool = await warmPool({ size: 1 });
+      const results: unknown[] = [];
+      const results$ = pool.solve([...echoes(20), { do: 'throw' }, ...echoes(20)], { ordered });
+      await expect(results$.forEach((value) => void results.push(value))).rejects.toBeInstanceOf(TaskError);
+      expect(results).toEqual(upTo(20));
+    });
+
+    describe.each([
+      ['small', 4_096, 400],
+      ['large', 256 * 1_024, 60],
+    ])('one crash among tasks with %s buffers to move fails only that task', (_, bytes, count) => {
+      const fatal = count / 2;
+      const withBuffers = () =>
+        upTo(count).map((at) => ({
+          do: at === fatal ? 'exit' : 'lastByte',
+          buffer: new Uint8Array(bytes).fill(at).buffer,
+        }));
+      const expected = upTo(count).map((at) => (at === fatal ? 'worker lost with code 3' : at % 256));
+      // Vitest cannot compare or print an error whose task holds a moved buffer.
+      const textOf = (error: unknown) =>
+        error instanceof WorkerLostError ? `worker lost with code ${error.exitCode}` : String(error);
+
+      it('with transfer', async () => {
+        const pool = await warmPool({ size: 2 });
+        const calls = withBuffers().map((task) => pool.run(task, { transfer: [task.buffer] }).catch(textOf));
+        expect(await Promise.all(calls)).toEqual(expected);
+      });
+
+      it('with transferTask', async () => {
+        const pool = await warmPool({ size: 2 });
+        const outcomes = await all(
+          pool.outcomes(withBuffers(), { transferTask: ({ buffer }) => [buffer as ArrayBuffer] }),
+        );
+        const ends = outcomes
+          .sort((a, b) => a.index - b.index)
+          .map((outcome) => ('value' in outcome ? outcome.value : 'error' in outcome && textOf(outcome.error)));
+        expect(ends).toEqual(expected);
+      });
+    });
+
+    it.each(isolation === 'process' ? ['exitOnce', 'killOnce'] : ['exitOnce'])(
+      'tasks that finished before a crash do not run again: %s',
+      async (crash) => {
+        const pool = await warmPool({ size: 1, batch: 16 });
+        const cells = sharedCells(30, isolation);
+        const tasks = upTo(30).map((value) => ({ do: value === 10 ? crash : 'count', cells, value }));
+        expect(sorted(await all(pool.solve(tasks)))).toEqual(upTo(30));
+        expect(valuesOf(cells, 30)).toEqual(Array(30).fill(1).with(10, 0));
+      },
+    );
+  });
+});
