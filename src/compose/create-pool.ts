@@ -61,8 +61,9 @@ export function assemblePool(
   const patience = { startTimeout, stopTimeout, checkClones, eventLoop };
   const later = (work: () => void): void => void clock.schedule(work);
   const remote = open ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine';
+  const after = (ms: number, work: () => void) => clock.schedule(work, ms);
   const capacity = capacityOf(options);
-  const config = { window: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later };
+  const config = { window: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later, after };
   return new PoolEngine({ ...config, remote, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
     const membership = new PoolMembership();
     const crew = crewOf(core);

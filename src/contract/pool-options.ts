@@ -215,7 +215,7 @@ export interface PoolOptions<T = unknown> {
   readonly startTimeout?: number | undefined;
   /**
    * Milliseconds that a worker may take to abort its tasks and run `teardown` once it was told to stop, above 0. After
-   * that it is terminated. Default 5,000.
+   * that it is terminated. The error of a failed task waits as long for `processResult` of earlier results. Default 5,000.
    */
   readonly stopTimeout?: number | undefined;
   /**

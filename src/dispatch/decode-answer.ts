@@ -1,12 +1,12 @@
 import type { KeyAndPriority, LeaseId, Task } from '../contract/task.js';
 import { decodeError } from '../wire/decode-registered-error.js';
 import type { EncodedError, OutcomesFrame } from '../wire/worker-frames.js';
-import type { Children, FailedAnswer, PlanEvent } from './plan/model/events-and-commands.js';
+import type { BrokenRule, Children, FailedAnswer, PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
 import type { WorkerLedger } from './plan/model/plan-state.js';
 import { taskError } from './task-errors.js';
 
-/** The user's options that are needed to decode an answer, wrapped so that they do not throw. */
+/** The user's options that are needed to decode an answer. They may throw. */
 export interface AnswerRules {
   retryAfter(task: Task, thrown: unknown): number | undefined;
   marks(parent: Task, values: readonly unknown[]): readonly KeyAndPriority[] | undefined;
@@ -24,15 +24,29 @@ export function decodeAnswer(
   const { leases, values, ranMs, times } = frame;
   const taskAt = (position: number): Task | undefined =>
     taskOf(worker, typeof leases === 'number' ? leases + position : (leases[position] as LeaseId));
+  let broken: BrokenRule[] | undefined;
+  const ask = <A>(position: number, rule: () => A): A | undefined => {
+    try {
+      return rule();
+    } catch (thrown) {
+      broken ??= [];
+      broken.push({ position, thrown });
+      return undefined;
+    }
+  };
   const failure = (position: number): FailedAnswer | [] => {
     const task = taskAt(position);
     if (!task) return [];
     const cause = decodeError(values[position] as EncodedError);
-    return { position, error: taskError(task, cause), retryAfterMs: rules.retryAfter(task, cause) };
+    return {
+      position,
+      error: taskError(task, cause),
+      retryAfterMs: ask(position, () => rules.retryAfter(task, cause)),
+    };
   };
   const children = ([position, childValues]: readonly [number, readonly unknown[]]): Children => {
     const parent = taskAt(position);
-    return [position, childValues, parent && rules.marks(parent, childValues)];
+    return [position, childValues, parent && ask(position, () => rules.marks(parent, childValues))];
   };
   return {
     type: 'answered',
@@ -42,6 +56,7 @@ export function decodeAnswer(
     failures: frame.failed?.flatMap(failure),
     ended: frame.ended,
     children: frame.children?.map(children),
+    broken,
     ranMs,
     times,
     at,

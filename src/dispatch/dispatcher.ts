@@ -44,8 +44,8 @@ export class Dispatcher {
   private readonly retries: RetryTimers;
   private readonly wakeUp: DeadlineTimer;
   private readonly rules: AnswerRules = {
-    retryAfter: (task, thrown) => this.callUserRule(task, (ports) => ports.retryAfter(task, thrown)),
-    marks: (parent, values) => this.callUserRule(parent, (ports) => ports.marks?.(values)),
+    retryAfter: (task, thrown) => this.feeds.get(task.feed)?.retryAfter(task, thrown),
+    marks: (parent, values) => this.feeds.get(parent.feed)?.marks?.(values),
   };
 
   constructor(config: DispatcherConfig) {
@@ -183,7 +183,7 @@ export class Dispatcher {
 
   /** Returns the retry delay in ms that the user's retry rule gives; undefined means no further attempt. */
   retryAfter(task: Task, thrown: unknown): number | undefined {
-    return this.rules.retryAfter(task, thrown);
+    return this.callUserRule(task, (ports) => ports.retryAfter(task, thrown));
   }
 
   private get mayNeedWakeUp(): boolean {
@@ -244,6 +244,8 @@ export class Dispatcher {
         return this.feeds.get(command.feed)?.ended(command.task);
       case 'fail':
         return this.feeds.get(command.feed)?.fail(command.task, command.last);
+      case 'fatal':
+        return this.feeds.get(command.feed)?.fatal(command.error);
       case 'cancel':
         return this.feeds.get(command.feed)?.cancel(command.tasks, command.reason);
       case 'cancel-leader': {

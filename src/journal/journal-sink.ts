@@ -64,6 +64,7 @@ export class JournalSink implements ResultSink {
     this.inner = make(run.taken.target(target), { ...options, processResult } as typeof options, {
       consumed: (count) => events.consumed(count),
       fatal: (error) => events.fatal(error),
+      failed: (error) => events.failed(error),
       drained: () => run.close(() => events.drained()),
     });
     this.timed = this.inner.timed;
@@ -179,7 +180,15 @@ export class JournalSink implements ResultSink {
     }
     this.partsOf.delete(task.id);
     // The error ends the stream, and nobody has accepted it as the outcome of the task.
-    if (!this.run.keepsFailures) return this.inner.fail(task, last);
+    if (!this.run.keepsFailures) {
+      if (this.storing === 0) return this.inner.fail(task, last);
+      // Earlier results wait for the disk. An empty record keeps the error behind them.
+      this.store('', 0, () => {
+        this.inner.fail(task, last);
+        return 0;
+      });
+      return;
+    }
     const place = taken.count;
     const { lines } = this;
     lines.clear();
@@ -203,9 +212,9 @@ export class JournalSink implements ResultSink {
     this.overIfStored();
   }
 
-  mute(): void {
+  mute(keepsEarlier?: boolean): void {
     this.isMuted = true;
-    this.inner.mute();
+    this.inner.mute(keepsEarlier);
   }
 
   /** Appends records, then passes on their outcomes. Returns how many results the consumer has taken by now. */

@@ -1,3 +1,4 @@
+import type { Subscription } from 'rxjs';
 import type { MemberState } from '../contract/quorum.js';
 import type { Restored, Source, SourceSink, SourceStartOptions } from '../contract/source.js';
 import type { FeedId, Task } from '../contract/task.js';
@@ -25,6 +26,8 @@ export interface FeedPool extends ByteLimitOptions {
   readonly patience: SourceStartOptions;
   queue(kind: QueueKind): TaskQueue;
   now(): number;
+  /** Runs `work` after so many milliseconds. */
+  after(ms: number, work: () => void): Subscription;
   /** Returns why the workers cannot solve a stream, as far as that is known. */
   refusal(request: FeedRequest): Ending;
   /** Called when the scheduler of the mission has finished; may be called more than once. */
@@ -48,6 +51,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
   private readonly sink: ResultSink;
   /** Set once all tasks are to be cancelled, with the reason. */
   private cancelReason: Ending;
+  /** Set while the error of the stream waits for the results that came before it. */
+  private deadline: Subscription | undefined;
   private sourceFailure: Ending;
   private earlyEnd: EarlyEnd | undefined;
   private isAtEnd = false;
@@ -125,7 +130,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
   }
 
   abandon(reason: unknown): void {
-    this.sink.mute();
+    this.mute();
     this.cancel(reason);
   }
 
@@ -140,7 +145,18 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
   }
 
   fatal(error: unknown): void {
-    this.sink.mute();
+    // This error is about an earlier result than the error that waits.
+    if (this.deadline) this.cancelReason = { error };
+    this.mute();
+    this.cancel(error);
+  }
+
+  failed(error: unknown): void {
+    if (this.deadline) return;
+    if (this.isDelivered || this.cancelReason) return this.sink.mute();
+    // A call of `processResult` may never return.
+    this.deadline = this.pool.after(this.pool.patience.stopTimeout, () => this.mute());
+    this.sink.mute(true);
     this.cancel(error);
   }
 
@@ -148,6 +164,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
     if (this.isDelivered) return;
     this.isDelivered = true;
     this.stopListening?.();
+    this.deadline?.unsubscribe();
     // Report the ending first: it decides whether the pool ends as stopped or failed. A mission waits for all members
     // anyway.
     if (this.request.isMission) this.reportEnding();
@@ -215,6 +232,13 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
       },
       new OutcomeRelay(this, source, request, sink),
     );
+  }
+
+  /** Lets nothing more reach the consumer. */
+  private mute(): void {
+    this.deadline?.unsubscribe();
+    this.deadline = undefined;
+    this.sink.mute();
   }
 
   private cancelTasks(reason: unknown): void {

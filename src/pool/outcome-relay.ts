@@ -10,7 +10,7 @@ import type { FeedRequest } from './pool-types.js';
 interface Listener {
   noteGivenUp(tasks: readonly Task[]): void;
   noteCounts(counts: StreamCounts): void;
-  fatal(error: unknown): void;
+  failed(error: unknown): void;
 }
 
 /**
@@ -86,6 +86,6 @@ export class OutcomeRelay implements FeedPorts {
   }
 
   fatal(error: unknown): void {
-    this.feed.fatal(error);
+    this.feed.failed(error);
   }
 }

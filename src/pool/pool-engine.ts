@@ -48,7 +48,7 @@ export interface StageEvents {
   changed(): void;
 }
 
-export interface CoreConfig extends Pick<FeedsConfig, 'window' | 'queueBytes' | 'capacity' | 'patience' | 'now'> {
+export interface CoreConfig extends Pick<FeedsConfig, 'window' | 'queueBytes' | 'capacity' | 'patience' | 'now' | 'after'> {
   /** Where the workers are, unless they are in this process. */
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;

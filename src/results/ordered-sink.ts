@@ -128,10 +128,10 @@ export function orderedSink(inner: ResultSink, events: Pick<SinkEvents, 'consume
       skip(tasks);
     },
     over: () => inner.over(),
-    mute() {
+    mute(keepsEarlier) {
       muted = true;
       held.clear();
-      inner.mute();
+      inner.mute(keepsEarlier);
     },
   };
 }

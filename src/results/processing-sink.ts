@@ -35,6 +35,7 @@ export function processingSink(
   let running = 0;
   let working = false;
   let muted = false;
+  let takesResults = true;
   let isOver = false;
   let taken = 0;
 
@@ -106,12 +107,12 @@ export function processingSink(
   return {
     timed: false,
     deliver(_worker, tasks, values) {
-      if (muted) return values.length;
+      if (!takesResults) return values.length;
       for (const [i, task] of tasks.entries()) backlog.push({ task, value: values[i] });
       return processBacklog();
     },
     parts(_worker, task, values) {
-      if (muted) return values.length;
+      if (!takesResults) return values.length;
       for (const value of values) backlog.push({ task, value });
       return processBacklog();
     },
@@ -122,11 +123,13 @@ export function processingSink(
       isOver = true;
       reportIfDrained();
     },
-    mute() {
+    mute(keepsEarlier) {
+      takesResults = false;
+      inner.mute();
+      if (keepsEarlier) return;
       muted = true;
       backlog.clear();
       callsInOrder.clear();
-      inner.mute();
       // Report it in a microtask: the caller of `mute` still has to cancel the feed with its reason.
       if (isOver) queueMicrotask(reportIfDrained);
     },

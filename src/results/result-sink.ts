@@ -29,8 +29,8 @@ export interface ResultSink {
   cancel(tasks: readonly Task[], reason: unknown): void;
   /** Every task has its outcome, and no more can come. */
   over(): void;
-  /** Nothing more may reach the consumer. */
-  mute(): void;
+  /** Nothing more may reach the consumer, except, with `keepsEarlier`, results that wait for `processResult` now. */
+  mute(keepsEarlier?: boolean): void;
 }
 
 /** What a sink reports to the pool. */
@@ -39,6 +39,8 @@ export interface SinkEvents {
   consumed(count: number): void;
   /** The stream cannot go on. */
   fatal(error: unknown): void;
+  /** The stream ends with this error, once the results that came before it are processed. */
+  failed(error: unknown): void;
   /** `over` was called, and the consumer has taken everything. */
   drained(): void;
 }

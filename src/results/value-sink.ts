@@ -44,11 +44,11 @@ export function valueSink(
     ended: () => undefined,
     fail(task, last) {
       if (muted) return;
-      if (!deadLetters) return events.fatal(last.error);
+      if (!deadLetters) return events.failed(last.error);
       try {
         inContext(() => emitDeadLetter(deadLetters, task, last));
       } catch (error) {
-        events.fatal(error);
+        events.failed(error);
       }
     },
     cancel: () => undefined,

@@ -88,6 +88,7 @@ const URGENCY: Record<Command['type'], number> = {
   discard: 1,
   ended: 1,
   fail: 1,
+  fatal: 1,
   cancel: 1,
   'cancel-leader': 1,
   retry: 1,

@@ -132,10 +132,10 @@ export class ReceiptSink implements ResultSink {
     this.inner.over();
   }
 
-  mute(): void {
+  mute(keepsEarlier?: boolean): void {
     this.isMuted = true;
     this.journal.halted();
-    this.inner.mute();
+    this.inner.mute(keepsEarlier);
   }
 
   private receipt(task: Task, value: unknown, of: Several | undefined): Receipt {

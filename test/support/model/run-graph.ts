@@ -175,6 +175,7 @@ function watch({ must, resultCapacity }: Around, tasks: Map<string, Task>, event
   };
   const watched: SinkEvents = {
     fatal: (error) => events.fatal(error),
+    failed: (error) => events.failed(error),
     drained: () => events.drained(),
     consumed(count) {
       held -= count;

@@ -119,7 +119,7 @@ describe('a dispatcher of tasks with marks', () => {
     dispatcher.apply({ type: 'worker-ready', worker: 1 });
     dispatcher.pulled(1, ['p0', 'q0']);
     answer(0, [[0, ['bad']]]);
-    expect(log).toEqual(['fatal: the key broke', 'cancel q0 p0', 'close', 'over']);
+    expect(log).toEqual(['fatal: the key broke', 'cancel p0', 'cancel q0', 'close', 'over']);
     expect(dispatcher.state.closedFeedCounts).toMatchObject({ pulled: 2, enqueued: 0, done: 0, cancelled: 2 });
   });
 });

@@ -17,6 +17,10 @@ export class Heard implements SinkEvents {
     this.errors.push(error);
   }
 
+  failed(error: unknown): void {
+    this.errors.push(error);
+  }
+
   drained(): void {
     this.isDrained = true;
   }

@@ -1,18 +1,19 @@
-import type { FeedId, Task } from '../../../contract/task.js';
+import type { Task } from '../../../contract/task.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
-import type { Command, PlanEvent } from '../model/events-and-commands.js';
+import type { BrokenRule, Command, FailedAnswer, PlanEvent } from '../model/events-and-commands.js';
 import { refundTasks, resetBusyEstimate, settleLeases } from '../model/leases.js';
 import type { Feed, PlanState } from '../model/plan-state.js';
 import { releaseResultCredit } from '../model/result-room.js';
 import { recordServiceTime } from '../model/task-cost.js';
 import { settleCharge } from '../rules/fairness.js';
 import { failAttempt } from './fail-attempt.js';
+import { settleCancelled } from './on-cancel.js';
 import { addChildren } from './on-feed-input.js';
 
 type Answered = PlanEvent & { type: 'answered' };
 
-/** Settles the tasks in a worker's answer. Answers to leases that are gone change nothing. */
+/** Settles the tasks in a worker's answer, in its order. Answers to leases that are gone change nothing. */
 export function onAnswer(state: PlanState, event: Answered, commands: Command[]): void {
   const worker = state.workers.get(event.worker);
   if (!worker) return;
@@ -24,57 +25,66 @@ export function onAnswer(state: PlanState, event: Answered, commands: Command[])
   if (worker.unanswered === 0) worker.runsSuspect = false;
   for (const [position, values, marks] of event.children ?? []) {
     const parent = tasks[position];
-    if (parent) addChildren(state, parent, values, marks, event.at, commands);
+    if (parent && !event.broken?.some((each) => each.position === position))
+      addChildren(state, parent, values, marks, event.at, commands);
   }
-  // Positions that have no result to deliver. Nearly always there are none.
-  const withoutResult = event.failures || event.ended ? new Set<number>() : undefined;
-  for (const failure of event.failures ?? []) {
-    withoutResult?.add(failure.position);
-    const task = tasks[failure.position];
-    const feed = task && changeFeed(state, task.feed);
-    if (!feed) continue;
-    const ranMs = timeOf(event, failure.position);
-    failAttempt(
-      state,
-      feed,
-      task,
-      { error: failure.error, workerId: worker.id, ranMs },
-      failure.retryAfterMs,
-      commands,
-    );
+  const hasOnlyResults = !event.failures && !event.ended && !event.broken;
+  if (hasOnlyResults) return deliver(state, event, tasks, 0, tasks.length, commands);
+  let start = 0;
+  for (const other of otherOutcomes(event)) {
+    if (other.position < start) continue;
+    deliver(state, event, tasks, start, other.position, commands);
+    start = other.position + 1;
+    const task = tasks[other.position];
+    if (task) settleOther(state, event, task, other, commands);
   }
-  for (const position of event.ended ?? []) {
-    withoutResult?.add(position);
-    const task = tasks[position];
-    const feed = task && changeFeed(state, task.feed);
-    if (!feed) continue;
-    feed.queue.settled([task]);
-    recordDone(state, feed, [task], timeOf(event, position));
-    commands.push({ type: 'ended', feed: feed.id, task });
-  }
-  deliver(state, event, tasks, withoutResult, commands);
+  deliver(state, event, tasks, start, tasks.length, commands);
 }
 
-const timeOf = (event: Answered, position: number): number =>
-  event.times?.[position] ?? event.ranMs / event.values.length;
+/** What happened to a task if it did not simply give a result. A bare position is the end of its several results. */
+type Other = BrokenRule | FailedAnswer | { readonly position: number };
+
+/** Returns them in the order of the worker. A broken rule comes first, and replaces the outcome of its task. */
+const otherOutcomes = ({ broken = [], failures = [], ended = [] }: Answered): Other[] =>
+  [...broken, ...failures, ...ended.map((position) => ({ position }))].sort((a, b) => a.position - b.position);
+
+function settleOther(state: PlanState, event: Answered, task: Task, other: Other, commands: Command[]): void {
+  const feed = changeFeed(state, task.feed);
+  if (!feed) return;
+  const ranMs = event.times?.[other.position] ?? event.ranMs / event.values.length;
+  if ('thrown' in other) {
+    commands.push({ type: 'fatal', feed: feed.id, error: other.thrown });
+    settleCharge(state, feed, 1, ranMs);
+    releaseResultCredit(feed, task);
+    settleCancelled(feed, [task], other.thrown, commands);
+  } else if ('error' in other)
+    failAttempt(state, feed, task, { error: other.error, workerId: event.worker, ranMs }, other.retryAfterMs, commands);
+  else {
+    feed.queue.settled([task]);
+    recordDone(state, feed, [task], ranMs);
+    commands.push({ type: 'ended', feed: feed.id, task });
+  }
+}
 
 /**
- * Creates one `deliver` command for each run of results of the same feed. Nearly always there is just one, which reuses
- * the arrays of the answer.
+ * Creates one `deliver` command for each run of results of the same feed, from position `from` up to `to`. Nearly always
+ * there is just one, which reuses the arrays of the answer.
  */
 function deliver(
   state: PlanState,
   event: Answered,
   tasks: readonly (Task | undefined)[],
-  withoutResult: ReadonlySet<number> | undefined,
+  from: number,
+  to: number,
   commands: Command[],
 ): void {
   const { values, times, ranMs } = event;
   const mean = ranMs / values.length;
-  let start = 0;
-  while (start < tasks.length) {
-    const id = withoutResult?.has(start) ? undefined : tasks[start]?.feed;
-    const end = id === undefined ? start + 1 : endOfRun(tasks, start, id, withoutResult);
+  let start = from;
+  while (start < to) {
+    const id = tasks[start]?.feed;
+    let end = start + 1;
+    while (end < to && tasks[end]?.feed === id) end++;
     const feed = id === undefined ? undefined : changeFeed(state, id);
     if (feed) {
       const isWholeAnswer = start === 0 && end === values.length;
@@ -93,18 +103,6 @@ function deliver(
     }
     start = end;
   }
-}
-
-/** Returns the position after the results of one feed that follow each other. */
-function endOfRun(
-  tasks: readonly (Task | undefined)[],
-  start: number,
-  feed: FeedId,
-  withoutResult: ReadonlySet<number> | undefined,
-): number {
-  let end = start + 1;
-  while (end < tasks.length && tasks[end]?.feed === feed && !withoutResult?.has(end)) end++;
-  return end;
 }
 
 function recordDone(state: PlanState, feed: Feed, done: readonly Task[], ranMs: number): void {

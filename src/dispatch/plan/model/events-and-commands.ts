@@ -24,6 +24,12 @@ export type Children = readonly [
   marks?: readonly KeyAndPriority[] | undefined,
 ];
 
+/** An option of the user threw when it was asked about the task at this position of an answer. */
+export interface BrokenRule {
+  readonly position: number;
+  readonly thrown: unknown;
+}
+
 /** An event that `plan` handles. */
 export type PlanEvent =
   | { readonly type: 'feed-opened'; readonly feed: FeedConfig }
@@ -88,6 +94,7 @@ export type PlanEvent =
       /** Positions of tasks whose results were delivered before. */
       readonly ended?: readonly number[] | undefined;
       readonly children: readonly Children[] | undefined;
+      readonly broken?: readonly BrokenRule[] | undefined;
       readonly ranMs: number;
       readonly times: number[] | undefined;
       readonly at: number;
@@ -182,6 +189,8 @@ export type Command =
   /** A task is done. Its results were delivered before. */
   | { readonly type: 'ended'; readonly feed: FeedId; readonly task: Task }
   | { readonly type: 'fail'; readonly feed: FeedId; readonly task: Task; readonly last: FailedAttempt }
+  /** End the stream with an error, after the outcomes that came before. */
+  | { readonly type: 'fatal'; readonly feed: FeedId; readonly error: unknown }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
   /** Like `retry`, before the first attempt. */
