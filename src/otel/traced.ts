@@ -55,7 +55,7 @@ function bound<R>(active: Context, result: Solved<R>): Solved<R> {
     return { [Symbol.asyncIterator]: () => steps(active, (given as AsyncIterable<R>)[Symbol.asyncIterator]()) };
   }
   if (typeof given.next === 'function' && typeof given[Symbol.iterator] === 'function') {
-    const iterator = steps(active, given as Iterator<R>);
+    const iterator = steps(active, (given as Iterable<R>)[Symbol.iterator]());
     return Object.assign(iterator, { [Symbol.iterator]: () => iterator }) as never;
   }
   return result;

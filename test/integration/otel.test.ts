@@ -7,8 +7,9 @@ import {
 } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import { openPool, workerPool } from 'rearguard';
-import { type InstrumentOptions, instrument, tracedBatch } from 'rearguard/otel';
+import { type InstrumentOptions, instrument, traced, tracedBatch } from 'rearguard/otel';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { take } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/mission.js';
@@ -180,6 +181,15 @@ it('spans and metrics name the solver, also of calls that began before the pool 
     dataPoints.map(({ attributes }) => attributes['rearguard.solver.name']),
   );
   expect(solvers).toEqual(Array(5).fill(['a', 'b']));
+});
+
+it('an iterable whose next means something else is read through its iterator', async () => {
+  const selection = { next: () => selection, [Symbol.iterator]: () => [1, 2].values() };
+  const pool = openPool(inlineWorker(traced<number, unknown>(() => selection)), { size: 1 });
+  instrument(pool);
+  const { value } = await within('caller', () => all(pool.solve([0]).pipe(take(3))));
+  await pool.close();
+  expect(value).toEqual([1, 2]);
 });
 
 it('a window runs in the trace of its first task', async () => {

@@ -41,7 +41,7 @@ function classify(result: object): MultiResult | undefined {
   if (typeof given[Symbol.asyncIterator] === 'function')
     return fromAsyncIterable(given as unknown as AsyncIterable<unknown>);
   if (typeof given.next === 'function' && typeof given[Symbol.iterator] === 'function')
-    return fromIterator(given as unknown as Iterator<unknown>);
+    return fromIterable(given as unknown as Iterable<unknown>);
   if (!isObservableLike(result)) return undefined;
   return {
     what: nameOf(result),
@@ -64,13 +64,14 @@ function classNameOf(given: object): unknown {
   return tag === 'Object' ? given.constructor?.name : tag;
 }
 
-const fromIterator = (iterator: Iterator<unknown>): MultiResult => ({
-  what: nameOf(iterator),
+/** Its own `next` may mean something else, such as the next sibling. So it is read through its iterator, as by `for … of`. */
+const fromIterable = (iterable: Iterable<unknown>): MultiResult => ({
+  what: nameOf(iterable),
   isMisfit: false,
-  open: (quota, port) => new IteratorEmitter(iterator, quota, port),
+  open: (quota, port) => new IteratorEmitter(iterable, quota, port),
   discard() {
     try {
-      iterator.return?.();
+      iterable[Symbol.iterator]().return?.();
     } catch {
       // The task already fails with a more useful error.
     }
@@ -106,7 +107,7 @@ const fromAsyncIterable = (
     // An iterable that is not an iterator has not begun anything yet.
     if (typeof iterable.next !== 'function') return;
     callMaybeAsync(
-      () => iterable.return?.() as unknown,
+      () => iterable[Symbol.asyncIterator]().return?.() as unknown,
       () => undefined,
       () => undefined,
     );

@@ -7,16 +7,18 @@ const SLICE_MS = 4;
 /** Emits the results of a generator. It calls `next()` only while there is credit. */
 export class IteratorEmitter extends ResultEmitter {
   private paused = false;
-  private readonly iterator: Iterator<unknown>;
+  private iterator: Iterator<unknown> | undefined;
+  private readonly iterable: Iterable<unknown>;
 
-  constructor(iterator: Iterator<unknown>, quota: Quota, port: EmitterPort) {
+  constructor(iterable: Iterable<unknown>, quota: Quota, port: EmitterPort) {
     super(quota, port);
-    this.iterator = iterator;
+    this.iterable = iterable;
   }
 
   start(): void {
     const sliceEnd = this.port.now() + SLICE_MS;
     try {
+      this.iterator ??= iteratorFrom(this.iterable[Symbol.iterator]());
       while (!this.over && !this.quota.isSpent) {
         const step = stepOf(this.iterator.next());
         if (step.done) return this.end();
@@ -39,7 +41,7 @@ export class IteratorEmitter extends ResultEmitter {
   giveUp(reason: unknown): void {
     this.finish(() => {
       try {
-        this.iterator.return?.();
+        this.iterator?.return?.();
       } catch {
         // The reason for giving up is more useful than this error.
       }

@@ -42,12 +42,28 @@ class Log {
   }
 }
 
+/** Like a selection of cheerio: it is iterable, and its methods have nothing to do with iterating. */
+class Selection {
+  isReturned = false;
+  next(): Selection {
+    return this;
+  }
+  return(): void {
+    this.isReturned = true;
+  }
+}
+
+const selection = () => Object.assign(new Selection(), { [Symbol.iterator]: () => new Log().numbers(3) });
+const asyncSelection = () => Object.assign(new Selection(), { [Symbol.asyncIterator]: () => new Log().later(3) });
+
 describe('what gives several results', () => {
   it.each<[string, () => unknown]>([
     ['a generator', () => new Log().numbers(3)],
     ['an async generator', () => new Log().later(3)],
     ['a promise of a generator', async () => new Log().numbers(3)],
     ['an iterator of an array', () => [0, 1, 2].values()],
+    ['an iterable whose next means something else', selection],
+    ['an async iterable whose next means something else', asyncSelection],
     ['an Observable', () => of(0, 1, 2)],
     ['an Observable of another library', () => ({ '@@observable': () => ({ subscribe: subscribeByHand }) })],
     ['an async iterable', () => ({ [Symbol.asyncIterator]: () => new Log().later(3) })],
@@ -80,6 +96,14 @@ describe('what gives several results', () => {
     worker.receive(task(0, 'a'), task(1, 'b'));
     await play(worker);
     expect(said(worker)).toEqual(['0.', 'idle', '1.', 'idle']);
+  });
+
+  it.each([selection, asyncSelection])('is closed through its iterator, not its own methods: %#', async (make) => {
+    const result = make();
+    const worker = new WorkerByHand(() => result).start();
+    worker.receive(task(0, 'a', 0));
+    await play(worker);
+    expect([said(worker), result.isReturned]).toEqual([['0!', 'idle'], false]);
   });
 
   it('is refused, closed and not begun where one result is wanted', async () => {
