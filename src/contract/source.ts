@@ -12,8 +12,17 @@ export interface Restored {
   readonly history?: readonly FailedAttempt[] | undefined;
 }
 
+/** Looks at tasks at the moment at which a scheduler hands them over, which may be long before they are delivered. */
+export interface HandoverWatch {
+  handed(task: unknown): void;
+  /** Some of the tasks that were handed over will never be sent. */
+  forget(): void;
+}
+
 /** Receives what a source produces. No call may follow `end` or `fail`. */
 export interface SourceSink<T> {
+  /** Present only with `checkClones`. */
+  readonly handovers?: HandoverWatch | undefined;
   /** Delivers tasks, in order, and never more than there were credits for. */
   next(tasks: T[]): void;
   /** Delivers tasks that have their outcome already. They need no worker, and no credit. */

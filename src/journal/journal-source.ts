@@ -1,5 +1,12 @@
 import type { MemberState } from '../contract/quorum.js';
-import type { OpenSource, Restored, Source, SourceSink, SourceStartOptions } from '../contract/source.js';
+import type {
+  HandoverWatch,
+  OpenSource,
+  Restored,
+  Source,
+  SourceSink,
+  SourceStartOptions,
+} from '../contract/source.js';
 import { describeThrown } from '../errors/describe-thrown.js';
 import { describeValue } from '../errors/describe-value.js';
 import type { KnownOutcomes } from './known-outcomes.js';
@@ -91,6 +98,10 @@ export class JournalSource implements Source, SourceSink<unknown> {
     return this;
   }
 
+  get handovers(): HandoverWatch | undefined {
+    return this.sink.handovers;
+  }
+
   get dropped(): number {
     return this.inner?.dropped ?? 0;
   }
@@ -155,6 +166,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
       problem = { error };
     }
     this.picking = 0;
+    if (fresh.length < tasks.length) this.handovers?.forget();
     this.deliver(fresh);
     if (problem) return this.stop(() => this.sink.fail(problem.error));
     const missing = this.run.id ? 0 : (numbers?.nextMissing(this.number) ?? 0);

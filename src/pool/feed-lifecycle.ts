@@ -14,6 +14,7 @@ import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
 import { type EarlyEnd, incompleteError } from './incomplete-stream-error.js';
 import { OutcomeRelay } from './outcome-relay.js';
 import type { Ending, FeedHandle, FeedRequest } from './pool-types.js';
+import { ReuseWatch } from './reuse-watch.js';
 import { NO_SOURCE } from './run-calls.js';
 
 /** The parts of the pool that a feed uses. */
@@ -95,7 +96,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
     // Listen before any user code runs: the scheduler itself may abort the signal.
     if (request.signal && !this.cancelReason)
       this.stopListening = onAbort(request.signal, (reason) => this.cancel(reason));
-    const source = this.cancelReason ? NO_SOURCE : request.open(new FeedIntake(this), this.pool.patience);
+    const { patience } = this.pool;
+    const reuse = patience.checkClones && !request.adopt ? new ReuseWatch() : undefined;
+    const source = this.cancelReason ? NO_SOURCE : request.open(new FeedIntake(this, reuse), patience);
     this.source = source;
     this.openingSource = undefined;
     if (this.cancelReason) source.close();
@@ -107,7 +110,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
         this.finishIfGone();
       });
     } else this.reportScheduler('busy');
-    this.startDispatch(source);
+    this.startDispatch(source, reuse);
     this.opened = true;
     if (this.cancelReason) this.cancelTasks(this.cancelReason.error);
     else if (this.endedWhileOpening) this.sourceEnded();
@@ -210,7 +213,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
     this.pool.dispatcher.apply({ type: 'source-ended', feed: this.id });
   }
 
-  private startDispatch(source: Source): void {
+  private startDispatch(source: Source, reuse: ReuseWatch | undefined): void {
     const { request, pool, id, sink } = this;
     const { resultCapacity, maxAttempts, timeout, rerun } = request;
     pool.dispatcher.open(
@@ -220,7 +223,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
         queue: pool.queue(request.queue),
         window: pool.window,
         growsWithSlots: request.growsWithSlots,
-        adopt: request.adopt,
+        adopt: reuse ? (task) => reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,
         maxAttempts,
@@ -277,9 +280,11 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
 
 /** Receives the tasks that the scheduler of a feed sends. */
 class FeedIntake implements SourceSink<unknown> {
+  readonly handovers: ReuseWatch | undefined;
   private readonly feed: FeedLifecycle;
 
-  constructor(feed: FeedLifecycle) {
+  constructor(feed: FeedLifecycle, handovers: ReuseWatch | undefined) {
+    this.handovers = handovers;
     this.feed = feed;
   }
 

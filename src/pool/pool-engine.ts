@@ -20,6 +20,7 @@ import { Feeds, type FeedsConfig } from './feeds.js';
 import type { EarlyEnd } from './incomplete-stream-error.js';
 import { nextPhase, takesTasks } from './pool-phase.js';
 import type { Ending, FeedHandle, FeedRequest, PoolCore, WindowIntake } from './pool-types.js';
+import { ReuseWatch } from './reuse-watch.js';
 import { FIFO, RUN_FEED, RunCalls } from './run-calls.js';
 import { Shutdown, type ShutdownConfig } from './shutdown.js';
 import { StatusMetrics } from './status/status-metrics.js';
@@ -95,7 +96,16 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const { membership, calls, crew, dispatcher, queue, termination } = this.stages;
     this.calls = new CallsBySolver((solver, isRouted) => {
       const feed = solver === undefined && !isRouted ? RUN_FEED : this.feeds.newId();
-      return new RunCalls(dispatcher, calls(), () => config.now(), feed, solver, this.stages.windows?.childrenOfCall);
+      const reuse = this.checkClones ? new ReuseWatch() : undefined;
+      return new RunCalls(
+        dispatcher,
+        calls(),
+        () => config.now(),
+        feed,
+        solver,
+        this.stages.windows?.childrenOfCall,
+        reuse,
+      );
     });
     this.callLimit = new CallLimit({
       maxQueue: config.maxQueue,

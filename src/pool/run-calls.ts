@@ -5,6 +5,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { FeedPorts } from '../dispatch/feed-ports.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
 import { AbortableCalls } from './abort-calls.js';
+import type { ReuseWatch } from './reuse-watch.js';
 
 /** Id of the feed that holds the `run()` calls that name no solver. It has no scheduler, so it is not a member of the quorum. */
 export const RUN_FEED: FeedId = 0;
@@ -23,6 +24,7 @@ export class RunCalls {
   private readonly now: () => number;
   private readonly childMarks: FeedPorts['marks'];
   private readonly signals: AbortableCalls;
+  private readonly reuse: ReuseWatch | undefined;
 
   constructor(
     dispatcher: Dispatcher,
@@ -31,7 +33,9 @@ export class RunCalls {
     feed: FeedId,
     solver: string | undefined,
     childMarks: FeedPorts['marks'],
+    reuse?: ReuseWatch,
   ) {
+    this.reuse = reuse;
     this.childMarks = childMarks;
     this.feed = feed;
     this.solver = solver;
@@ -69,6 +73,7 @@ export class RunCalls {
   }
 
   private cancel(aborted: readonly number[], reason: unknown): void {
+    this.reuse?.forget();
     const indices: number[] = [];
     for (const index of aborted) {
       if (this.dispatcher.spares(this.feed, index, reason)) this.sink.rejectEarly(index, reason);
@@ -87,12 +92,20 @@ export class RunCalls {
   }
 
   private open(queue: TaskQueue, label: string | undefined): void {
+    const { reuse } = this;
     this.dispatcher.open(
       {
         id: this.feed,
         solver: this.solver,
         queue,
         label,
+        // Not in `add`: a call may be queued as a copy.
+        adopt:
+          reuse &&
+          ((task) => {
+            reuse.handed(task.value);
+            reuse.queued(task);
+          }),
         window: 0,
         resultCapacity: Number.POSITIVE_INFINITY,
         maxAttempts: CALL_ATTEMPTS,

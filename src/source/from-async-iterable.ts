@@ -82,6 +82,7 @@ class AsyncIteratorSource<T> implements Source {
       return;
     }
     this.credits -= 1;
+    this.sink.handovers?.handed(step.value);
     this.sink.next([step.value]);
     this.pull();
   }

@@ -51,6 +51,7 @@ export function fromWritableStream<T>(writing: Writing): WrittenSource<T> {
       writing.begin();
       return new Promise<void>((accepted, refused) => {
         if (refusal) return refused(refusal.reason);
+        sink?.handovers?.handed(chunk);
         waiting = { chunk, accepted, refused };
         flush();
       });

@@ -139,6 +139,8 @@ export class IteratorSource<T> implements Source {
 
   private pullGroup(next: Iterator<T>['next'], count: number): Stop | undefined {
     const { iterator, tasks } = this;
+    // An array, set or map changes none of its tasks.
+    const handovers = this.isOwn ? undefined : this.sink.handovers;
     for (let left = count; left > 0; left--) {
       const step = next.call(iterator);
       if (this.phase !== 'open') {
@@ -150,6 +152,7 @@ export class IteratorSource<T> implements Source {
       const { value } = step;
       // Only a step without a value can be invalid, so all others skip the check.
       if (value === undefined) stepOf(step);
+      handovers?.handed(value);
       tasks.push(value);
     }
     return undefined;

@@ -57,6 +57,7 @@ export class OverflowBuffer<T> {
       this.overflow(value);
       return;
     }
+    this.sink.handovers?.handed(value);
     this.waiting.push(value);
     this.flush();
   }
@@ -90,6 +91,7 @@ export class OverflowBuffer<T> {
     }
     this.dropped += 1;
     if (this.pusher.overflow.strategy === 'drop-newest' || this.waiting.size === 0) return;
+    this.sink.handovers?.forget();
     this.waiting.take();
     this.waiting.push(value);
   }

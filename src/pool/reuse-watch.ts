@@ -1,0 +1,106 @@
+import { warnOnce } from '#platform';
+import type { HandoverWatch } from '../contract/source.js';
+import type { Task } from '../contract/task.js';
+
+/** So many objects are all watched. */
+const FIRST = 128;
+/** After them, one of so many is watched while the next `ROTATION` come. To look each one up would take 30 ns. */
+const SAMPLE = 1024;
+const ROTATION = 32;
+/** A fingerprint ends at about so many values. */
+const MAX_VALUES = 256;
+/** A long list stands for itself with so many members from its start, and as many spread over it. */
+const SPREAD = 32;
+
+const REUSED =
+  'The same object was handed over as a task again, changed, while it still waited in the queue. A task is copied only when it is sent, so the earlier task has changed as well. Hand over a copy each time: structuredClone(task), or Buffer.from(bytes).';
+
+/** The last time that an object was handed over. */
+interface Handover {
+  readonly fingerprint: readonly unknown[];
+  /** Number of times that it was handed over and has not reached the queue. */
+  underWay: number;
+  task: Task | undefined;
+}
+
+/** Warns if an object is handed over as a task again, changed, while it still waits. It looks at samples only. */
+export class ReuseWatch implements HandoverWatch {
+  private watched: WeakMap<object, Handover> | undefined;
+  private count = 0;
+  private hasWarned = false;
+
+  handed(value: unknown): void {
+    if (typeof value !== 'object' || value === null || this.hasWarned) return;
+    const isFirst = ++this.count <= FIRST;
+    const sinceSample = this.count % SAMPLE;
+    if (!isFirst && sinceSample > ROTATION) return this.forget();
+    const before = this.watched?.get(value);
+    if (isFirst || sinceSample === 0 || before) this.compare(value, before);
+  }
+
+  /** The value has become a task in the queue. */
+  queued(task: Task): void {
+    const handover = this.watched?.get(task.value as object);
+    if (!handover) return;
+    if (handover.underWay > 0) handover.underWay--;
+    handover.task = task;
+  }
+
+  forget(): void {
+    this.watched = undefined;
+  }
+
+  private compare(value: object, before: Handover | undefined): void {
+    const fingerprint = fingerprintOf(value);
+    this.watched ??= new WeakMap();
+    if (before && waits(before) && differ(before.fingerprint, fingerprint)) {
+      this.hasWarned = true;
+      this.forget();
+      warnOnce('REARGUARD_REUSED_TASK', () => REUSED);
+    } else if (before && this.count > FIRST) this.watched.delete(value);
+    else this.watched.set(value, { fingerprint, underWay: (before?.underWay ?? 0) + 1, task: undefined });
+  }
+}
+
+const waits = ({ underWay, task }: Handover): boolean => underWay > 0 || (!!task && task.leasedAt < task.queuedAt);
+
+const differ = (a: readonly unknown[], b: readonly unknown[]): boolean =>
+  a.length !== b.length || a.some((each, at) => !Object.is(each, b[at]));
+
+/** Lists some of the primitives in a value, from the outside in. It calls no getters of fields, and never throws. */
+function fingerprintOf(value: object): unknown[] {
+  const values: unknown[] = [value];
+  try {
+    for (let at = 0; at < values.length; at++) {
+      const each = values[at];
+      if (typeof each !== 'object' || each === null) continue;
+      values[at] = values.length < MAX_VALUES && addMembers(each, values);
+    }
+  } catch {
+    // A proxy, or a buffer that was moved. Cloning it will report the error.
+    return [];
+  }
+  return values;
+}
+
+/** Adds a sample of the members of an object to `values`. Returns its size. */
+function addMembers(value: object, values: unknown[]): number {
+  if (value instanceof Date) return value.getTime();
+  if (value instanceof ArrayBuffer) return addMembers(new Uint8Array(value), values);
+  if (value instanceof Map || value instanceof Set) {
+    const members = value[Symbol.iterator]();
+    for (let left = Math.min(value.size, SPREAD); left > 0; left--) values.push(members.next().value);
+    return value.size;
+  }
+  const isView = ArrayBuffer.isView(value);
+  // Shared memory is meant to change.
+  if (isView && value.buffer[Symbol.toStringTag] !== 'ArrayBuffer') return 0;
+  if (value instanceof DataView)
+    return addMembers(new Uint8Array(value.buffer, value.byteOffset, value.byteLength), values);
+  const keys = isView || Array.isArray(value) ? undefined : Object.keys(value);
+  const { length } = keys ?? (value as unknown[]);
+  const step = Math.ceil(length / SPREAD);
+  for (let at = 0; at < length; at += at < SPREAD ? 1 : Math.max(1, Math.min(step, length - 1 - at)))
+    values.push(isView ? (value as Uint8Array)[at] : Object.getOwnPropertyDescriptor(value, keys?.[at] ?? at)?.value);
+  return length;
+}

@@ -1,0 +1,120 @@
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { fromDemand, openPool, type Pool, type PoolOptions, type Scheduler } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { from, Subject, switchMap, take } from 'rxjs';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { folder } from '../support/journaled.js';
+import { all } from '../support/mission.js';
+
+const warnOnce = vi.hoisted(() => vi.fn<(code: string, message: () => string) => void>());
+vi.mock('../../src/runtime/node/process-warnings.js', () => ({ warnOnce, warn: vi.fn() }));
+beforeEach(() => void warnOnce.mockClear());
+
+const codes = (): string[] => warnOnce.mock.calls.map(([code]) => code);
+const WARNED = ['REARGUARD_REUSED_TASK'];
+
+/** Its worker is slower than any of the schedulers, so tasks wait. */
+function open(options?: PoolOptions): Pool<unknown, unknown> {
+  const pool = openPool(
+    inlineWorker((task: unknown) => nextTurn(task)),
+    { size: 1, checkClones: true, ...options },
+  );
+  onTestFinished(() => pool.close());
+  return pool;
+}
+
+/** Hands over `count` tasks, which are these objects in rotation. */
+function* reused<T>(objects: T[], change: (object: T, n: number) => unknown, count = 40): Generator<T> {
+  for (let n = 0; n < count; n++) {
+    const object = objects[n % objects.length] as T;
+    change(object, n);
+    yield object;
+  }
+}
+const number = (row: { id: number }, id: number): number => (row.id = id);
+const rows = (count?: number) => reused([{ id: 0 }], number, count);
+async function* later<T>(tasks: Iterable<T>): AsyncGenerator<T> {
+  yield* tasks;
+}
+function* afterMany<T>(tasks: Iterable<T>): Generator<unknown> {
+  for (let id = 0; id < 1000; id++) yield { id };
+  yield* tasks;
+}
+
+it.each<[string, () => Scheduler<unknown>]>([
+  ['a generator', rows],
+  ['a generator of two tasks', () => rows(2)],
+  ['an async generator', () => later(rows())],
+  ['an Observable', () => from(rows())],
+  ['fromDemand', () => fromDemand((demand$) => demand$.pipe(take(1)).pipe(switchMap(() => rows())))],
+  ['a Node stream', () => Readable.from(rows(), { highWaterMark: 1 })],
+  ['a web stream', () => ReadableStream.from(rows())],
+  ['a Buffer', () => reused([Buffer.alloc(65_536)], (bytes, n) => bytes.writeUInt32BE(n))],
+  ['an ArrayBuffer', () => reused([new ArrayBuffer(999)], (buffer, n) => new Uint8Array(buffer).fill(n, 500))],
+  ['a map', () => reused([new Map()], (map, n) => map.set('id', n))],
+  ['a change deep inside', () => reused([{ rows: [{ id: 0 }] }], ({ rows }, id) => rows.fill({ id }))],
+  ['objects in rotation', () => reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 6)],
+  ['a rotation that begins late', () => afterMany(reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 1000))],
+])('a task that is handed over again, changed, while it waits gets one warning: %s', async (_, make) => {
+  await all(open().solve(make()));
+  expect(codes()).toEqual(WARNED);
+  expect(warnOnce.mock.calls[0]?.[1]()).toContain('Hand over a copy');
+});
+
+it('so does one that is written to a transform', async () => {
+  for await (const _ of ReadableStream.from(rows()).pipeThrough(open().transform()));
+  expect(codes()).toEqual(WARNED);
+});
+
+it('so does one in a stream with a journal', async () => {
+  await all(open().solve((_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }));
+  expect(codes()).toEqual(WARNED);
+});
+
+it('so does one that is given to run', async () => {
+  const pool = open();
+  await Promise.all(Array.from(rows(), (row) => pool.run(row)));
+  expect(codes()).toEqual(WARNED);
+});
+
+it.each<[string, () => Scheduler<unknown>, PoolOptions?]>([
+  ['without checkClones', rows, { checkClones: false }],
+  ['if the object is unchanged', () => reused([{ id: Number.NaN, list: [1] }], () => undefined, 1000)],
+  ['for shared memory', () => reused([new Int32Array(new SharedArrayBuffer(4))], (cells, n) => cells.fill(n))],
+])('there is no warning %s', async (_, make, options) => {
+  await all(open(options).solve(make()));
+  expect(codes()).toEqual([]);
+});
+
+it('there is no warning if the earlier task was sent', async () => {
+  const pool = open();
+  const tasks$ = new Subject<unknown>();
+  const tasks = rows();
+  const results = pool.solve(tasks$).forEach(() => {
+    const { done, value } = tasks.next();
+    if (done) tasks$.complete();
+    else tasks$.next(value);
+  });
+  tasks$.next(tasks.next().value);
+  await results;
+  for (const row of rows()) await pool.run(row);
+  expect(codes()).toEqual([]);
+});
+
+it('there is no warning if the earlier task was cancelled, or passed over by a journal', async () => {
+  const pool = open();
+  const controller = new AbortController();
+  const row = { id: 0 };
+  const cancelled = pool.run(row, { signal: controller.signal });
+  controller.abort();
+  await expect(cancelled).rejects.toThrow();
+  await pool.run(Object.assign(row, { id: 1 }));
+  const journal = fileJournal(join(folder(), 'job.journal'));
+  const options = { journal, id: (task: unknown) => JSON.stringify(task) };
+  await all(pool.solve([{ id: 0 }, { id: 1 }], options));
+  expect(await all(pool.solve(later(rows(3)), options))).toEqual([{ id: 2 }]);
+  expect(codes()).toEqual([]);
+});
