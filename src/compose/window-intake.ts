@@ -21,7 +21,7 @@ export function windowIntake(options: CheckedWindow): WindowIntake {
     },
     call(value, call) {
       const { transfer, marks } = call;
-      refuseWithWindow({ transfer: transfer?.length > 0 ? transfer : undefined, affinity: marks?.affinity });
+      refuseWithWindow({ transfer: transfer?.length ? transfer : undefined, affinity: marks?.affinity });
       return by ? { ...call, marks: grouped(by(value), marks) } : call;
     },
     childrenOfCall: (values) =>

@@ -44,7 +44,8 @@ export class Dispatcher {
   private readonly retries: RetryTimers;
   private readonly wakeUp: DeadlineTimer;
   private readonly rules: AnswerRules = {
-    retryAfter: (task, thrown) => this.feeds.get(task.feed)?.retryAfter(task, thrown),
+    retryAfter: (task, thrown) =>
+      this.sender.hasRefused(task) ? undefined : this.feeds.get(task.feed)?.retryAfter(task, thrown),
     marks: (parent, values) => this.feeds.get(parent.feed)?.marks?.(values),
   };
 

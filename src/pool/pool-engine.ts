@@ -49,7 +49,8 @@ export interface StageEvents {
   changed(): void;
 }
 
-export interface CoreConfig extends Pick<FeedsConfig, 'window' | 'queueBytes' | 'capacity' | 'patience' | 'now' | 'after'> {
+export interface CoreConfig
+  extends Pick<FeedsConfig, 'window' | 'queueBytes' | 'capacity' | 'patience' | 'now' | 'after'> {
   /** Where the workers are, unless they are in this process. */
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;
@@ -96,7 +97,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const { membership, calls, crew, dispatcher, queue, termination } = this.stages;
     this.calls = new CallsBySolver((solver, isRouted) => {
       const feed = solver === undefined && !isRouted ? RUN_FEED : this.feeds.newId();
-      const reuse = this.checkClones ? new ReuseWatch() : undefined;
+      const reuse = config.patience.checkClones ? new ReuseWatch() : undefined;
       return new RunCalls(
         dispatcher,
         calls(),

@@ -99,7 +99,6 @@ export class RunCalls {
         solver: this.solver,
         queue,
         label,
-        // Not in `add`: a call may be queued as a copy.
         adopt:
           reuse &&
           ((task) => {

@@ -14,8 +14,11 @@ export const FAILURE = 1;
 export const END = 2;
 export const PART = 3;
 export const PROGRESS = 4;
-/** Has no lease. */
-export const MEMORY = 5;
+/** The other kinds have nothing but their value. This is the result of the lease after that of the outcome before. */
+export const NEXT_RESULT = 5;
+/** The running time of the last of these. */
+export const TIME = 6;
+export const MEMORY = 7;
 const KIND = 7;
 export const TIMED = 8;
 export const HAS_CHILDREN = 16;
@@ -26,53 +29,57 @@ export class AnswerReader {
   /** Has read the beginning of the next message. */
   private ahead: ValueReader | undefined;
   private lastState = 0;
+  private lease = 0;
 
   receive(message: Packed): UpFrame[] {
     const reader = this.readerOf(message);
     this.ahead = undefined;
     this.messages++;
-    return readFrames(reader);
+    return this.readFrames(reader);
   }
 
   /**
-   * Returns what waits in the outbox. Unless the worker `isGone`, that must have been there at the call before: then
-   * the worker is stuck in a task, and what it has printed earlier has arrived.
+   * Returns what waits in the outbox. Unless the worker `isGone`, only what was there at the call before: that has
+   * waited long, and what its tasks have printed has arrived.
    */
   collect(shared: SharedMemory, isGone: boolean): UpFrame[] {
-    const state = shared.load(OUTBOX_STATE);
-    const isSettled = isGone || state === this.lastState;
-    this.lastState = state;
+    const now = shared.load(OUTBOX_STATE);
+    const state = isGone ? now : this.lastState;
+    this.lastState = now;
     const length = state & OUTBOX_BYTES;
     // With another count, a message is on its way.
-    if (!isSettled || state !== outboxState(this.messages, length) || length <= (this.ahead?.position ?? 0)) return [];
+    if (state !== outboxState(this.messages, length) || length <= (this.ahead?.position ?? 0)) return [];
     const bytes = shared.copyOutbox(length);
     // The worker writes over these bytes only after it has raised the count, as in a seqlock.
     if (shared.load(OUTBOX_STATE) >> 16 !== state >> 16) return [];
     this.ahead = this.readerOf(bytes);
-    return readFrames(this.ahead);
+    return this.readFrames(this.ahead);
   }
 
   private readerOf(message: Packed): ValueReader {
     this.ahead?.extend(message);
     return this.ahead ?? new ValueReader(message);
   }
-}
 
-function readFrames(reader: ValueReader): UpFrame[] {
-  const frames = new FrameBuilder();
-  while (!reader.isAtEnd) {
-    const value = reader.read();
-    const flags = reader.byte();
-    const kind = flags & KIND;
-    if (kind === MEMORY) frames.memory = value as MemoryUse;
-    else if (kind === PROGRESS) frames.progress(reader.number(), value);
-    else if (kind === PART) frames.part(reader.number(), reader.number(), value);
-    else {
-      frames.outcome(flags, reader.number(), reader.number(), value);
-      if (flags & HAS_CHILDREN) frames.children(Array.from({ length: reader.size() }, () => reader.read()));
+  private readFrames(reader: ValueReader): UpFrame[] {
+    const frames = new FrameBuilder();
+    while (!reader.isAtEnd) {
+      const value = reader.read();
+      const flags = reader.byte();
+      const kind = flags & KIND;
+      if (kind === NEXT_RESULT) frames.outcome(RESULT, ++this.lease, 0, value);
+      else if (kind === TIME) frames.addTime(value as number);
+      else if (kind === MEMORY) frames.memory = value as MemoryUse;
+      else if (kind === PROGRESS) frames.progress(reader.number(), value);
+      else if (kind === PART) frames.part(reader.number(), reader.number(), value);
+      else {
+        this.lease = reader.number();
+        frames.outcome(flags, this.lease, reader.number(), value);
+        if (flags & HAS_CHILDREN) frames.children(reader.read() as unknown[]);
+      }
     }
+    return frames.finish();
   }
-  return frames.finish();
 }
 
 type Outcomes = { -readonly [K in keyof OutcomesFrame]: OutcomesFrame[K] };
@@ -90,7 +97,7 @@ class FrameBuilder {
     const { leases, values } = frame;
     const at = values.length;
     if (typeof leases !== 'number') leases.push(lease);
-    else if (lease !== leases + at) frame.leases = [...values.map((_, i) => leases + i), lease];
+    else if (lease !== leases + at) frame.leases = [...rowOf(leases, at), lease];
     values.push(value);
     // If one task is timed, the frame needs a time for each. Earlier tasks get their mean.
     if (flags & TIMED) frame.times ??= new Array<number>(at).fill(frame.ranMs / at);
@@ -98,6 +105,12 @@ class FrameBuilder {
     frame.ranMs += ranMs;
     if ((flags & KIND) === FAILURE) frame.failed = added(frame.failed, at);
     else if ((flags & KIND) === END) frame.ended = added(frame.ended, at);
+  }
+
+  addTime(ranMs: number): void {
+    const frame = this.outcomes;
+    if (frame) frame.ranMs += ranMs;
+    if (frame?.times) frame.times.push((frame.times.pop() as number) + ranMs);
   }
 
   /** Adds the child tasks of the last outcome. */
@@ -141,6 +154,8 @@ const noOutcomes = (first: LeaseId): Outcomes => ({
   times: undefined,
   memory: undefined,
 });
+
+const rowOf = (first: LeaseId, length: number): LeaseId[] => Array.from({ length }, (_, at) => first + at);
 
 function added<V>(list: V[] | undefined, value: V): V[] {
   list?.push(value);

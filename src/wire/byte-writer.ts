@@ -1,4 +1,4 @@
-import { FLOAT, INTEGER, LATIN1, NodeBuffer, UTF16 } from './value-format.js';
+import { FLOAT, INTEGER, LATIN1, NodeBuffer, type NodeBytes, UTF16 } from './value-format.js';
 
 /** A longer text is copied faster by native code. */
 const SHORT_TEXT = 32;
@@ -9,7 +9,7 @@ export class ByteWriter {
   length = 0;
   protected bytes: Uint8Array;
   private view: DataView;
-  private buffer: Buffer | undefined;
+  private buffer: NodeBytes | undefined;
   private readonly home: Uint8Array;
 
   /** @param home - the memory to write into, for as long as it is large enough */

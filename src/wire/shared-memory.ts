@@ -8,8 +8,8 @@ export interface SharedMemory {
   /** Reads a cell that the other side writes. The other side sees all earlier stores from now on. */
   load(cell: number): number;
   store(cell: number, value: number): void;
-  /** Lets the link see these bytes of the outbox. */
-  publish(from: number, to: number): void;
+  /** Lets the link see the bytes of the outbox from `from` on, and its new state. */
+  publish(from: number, state: number): void;
   /** Copies the first bytes of the outbox. */
   copyOutbox(length: number): Uint8Array;
 }
@@ -52,7 +52,10 @@ export class ThreadMemory implements SharedMemory {
     Atomics.store(this.cells, cell, value);
   }
 
-  publish(): void {}
+  publish(_from: number, state: number): void {
+    // No atomic store: the link reads the bytes only long after it has seen this.
+    this.cells[OUTBOX_STATE] = state;
+  }
 
   copyOutbox(length: number): Uint8Array {
     return this.outbox.slice(0, length);

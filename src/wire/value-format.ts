@@ -59,6 +59,11 @@ export const VIEWS: readonly string[] = [
   'BigUint64Array',
 ];
 
+export type NodeBytes = {
+  write(text: string, at: number, limit: number | 'utf16le'): number;
+  toString(encoding: 'latin1' | 'utf16le', from: number, to: number): string;
+};
+
 /** Both are undefined in browsers. An import would keep this file out of their bundles. */
 export const NodeBuffer: BufferConstructor | undefined = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
 export const isProxy: ((value: object) => boolean) | undefined =

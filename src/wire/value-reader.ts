@@ -14,7 +14,7 @@ export class ValueReader {
   private at = 0;
   private bytes!: Uint8Array;
   private view!: DataView;
-  private buffer: Buffer | undefined;
+  private buffer: format.NodeBytes | undefined;
   private natives: readonly unknown[] = [];
   private nextNative = 1;
   private readonly shapes: Shape[] = [];
@@ -66,6 +66,10 @@ export class ValueReader {
 
   number(): number {
     if (this.byte() === format.INTEGER) return this.view.getInt32(this.skip(4), true);
+    return this.float();
+  }
+
+  private float(): number {
     return this.view.getFloat64(this.skip(8), true);
   }
 
@@ -83,7 +87,7 @@ export class ValueReader {
       case format.INTEGER:
         return this.view.getInt32(this.skip(4), true);
       case format.FLOAT:
-        return this.view.getFloat64(this.skip(8), true);
+        return this.float();
       case format.LATIN1:
         return this.text(1);
       case format.RECORD:

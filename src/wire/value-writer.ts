@@ -24,6 +24,9 @@ const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
 export class ValueWriter extends ByteWriter {
   private natives: unknown[] = [];
   private readonly shapes = new ShapeTable();
+  /** The keys of the value before, if that was a flat record, and their number in `shapes`. */
+  private lastKeys: readonly string[] | undefined;
+  private lastShape = 0;
   /** Buffers among the natives. */
   private attached: Set<ArrayBuffer> | undefined;
   private readonly rules: format.CloneRules;
@@ -56,6 +59,34 @@ export class ValueWriter extends ByteWriter {
    */
   write(value: unknown, moved?: TransferList, checkClones: boolean | undefined = this.rules.checkClones): void {
     if (typeof value !== 'object' || value === null) return this.value(value, 0);
+    if (moved || !this.flatRecord(value as Record<string, unknown>)) this.anyObject(value, moved, checkClones);
+  }
+
+  /** Writes a record of numbers and short texts that has the keys of the one before, as most small tasks do. Otherwise it writes nothing. */
+  private flatRecord(record: Record<string, unknown>): boolean {
+    const { length, lastKeys } = this;
+    if (!lastKeys || format.isProxy?.(record) || record.constructor !== Object) return false;
+    let count = 0;
+    let fits = false;
+    try {
+      this.byte(format.RECORD);
+      this.size(this.lastShape);
+      for (const key in record) {
+        // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, but not that of Object.hasOwn
+        if (key !== lastKeys[count++] || !Object.prototype.hasOwnProperty.call(record, key)) return false;
+        const value = record[key];
+        if (typeof value === 'number') this.number(value);
+        else if (typeof value === 'string' && value.length < LARGE) this.text(value);
+        else return false;
+      }
+      fits = count === lastKeys.length;
+      return fits;
+    } finally {
+      if (!fits) this.length = length;
+    }
+  }
+
+  private anyObject(value: object, moved: TransferList | undefined, checkClones: boolean | undefined): void {
     const { length } = this;
     const natives = this.natives.length;
     const shapes = this.shapes.count;
@@ -67,6 +98,8 @@ export class ValueWriter extends ByteWriter {
         this.undo(length, natives, shapes);
         this.graph(value);
       }
+      // Only after a record without objects is it worth trying `flatRecord`.
+      if (this.seenCount > 1 || this.isExotic || Array.isArray(value)) this.lastKeys = undefined;
       if (this.isExotic && checkClones && findCloneLoss(value, moved)) throw lossError(value, moved);
     } catch (error) {
       this.undo(length, natives, shapes);
@@ -82,6 +115,7 @@ export class ValueWriter extends ByteWriter {
     const { natives } = this;
     const bytes = this.takeBytes();
     this.shapes.reset(0);
+    this.lastKeys = undefined;
     if (natives.length === 0) return bytes;
     this.natives = [];
     this.attached = undefined;
@@ -92,6 +126,7 @@ export class ValueWriter extends ByteWriter {
     this.length = length;
     for (const native of this.natives.splice(natives)) this.attached?.delete(native as ArrayBuffer);
     this.shapes.reset(shapes);
+    this.lastKeys = undefined;
     this.forgetObjects();
   }
 
@@ -213,6 +248,8 @@ export class ValueWriter extends ByteWriter {
     const keys = Object.keys(record);
     const shape = this.shapes.idOf(keys);
     this.size(shape);
+    this.lastKeys = keys;
+    this.lastShape = shape || this.shapes.count;
     if (shape === 0) this.list(keys, depth);
     // It may have symbols as keys.
     if (keys.length === 0) this.isExotic = true;

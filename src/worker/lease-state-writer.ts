@@ -10,13 +10,16 @@ export function markBegun(block: LeaseBlock | undefined, place: number, lease: L
   if (!block) return;
   // The time is written before the tag, so a reader that sees the tag also sees its time.
   // It is rounded up and the current time is rounded down, so no timeout fires early.
-  block[place * CELLS + SINCE] = Math.ceil(at);
+  const since = Math.ceil(at) | 0;
+  const isSameTime = block[place * CELLS + SINCE] === since;
+  block[place * CELLS + SINCE] = since;
   block[place * CELLS + WAITS] = 0;
-  Atomics.store(block, place * CELLS, tagOf(lease));
+  if (isSameTime) block[place * CELLS] = tagOf(lease);
+  else Atomics.store(block, place * CELLS, tagOf(lease));
 }
 
 export function markEnded(block: LeaseBlock | undefined, place: number): void {
-  if (block) Atomics.store(block, place * CELLS, 0);
+  if (block) block[place * CELLS] = 0;
 }
 
 /** Pauses the running time of the lease in a place. */

@@ -1,7 +1,18 @@
 import type { LeaseId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
-import { END, FAILURE, HAS_CHILDREN, MEMORY, PART, PROGRESS, RESULT, TIMED } from '../wire/answer-codec.js';
-import { type CloneRoot, cloneError } from '../wire/clone-error.js';
+import {
+  END,
+  FAILURE,
+  HAS_CHILDREN,
+  MEMORY,
+  NEXT_RESULT,
+  PART,
+  PROGRESS,
+  RESULT,
+  TIME,
+  TIMED,
+} from '../wire/answer-codec.js';
+import { cloneError } from '../wire/clone-error.js';
 import { encodeError } from '../wire/encode-error.js';
 import type { WorkerInit } from '../wire/handshake.js';
 import { snapshot, toMove } from '../wire/pack-values.js';
@@ -13,6 +24,10 @@ import type { RunningTask } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
 import { unwrapTransfer } from './transfer.js';
 
+/** Tasks shorter than this, in ms, are timed in groups, because a look at the clock would be much of their cost. */
+const TINY_MS = 0.01;
+const MAX_GROUP = 16;
+
 type Attempt = Pick<RunningTask, 'lease' | 'timed' | 'startedAt' | 'children'>;
 
 /**
@@ -21,6 +36,12 @@ type Attempt = Pick<RunningTask, 'lease' | 'timed' | 'startedAt' | 'children'>;
  */
 export class Outbox {
   private messages = 0;
+  /** The lease after that of the last outcome in this message. */
+  private nextLease = -1;
+  /** Number of results in a row whose time was not taken, since when, and how many may share one time. */
+  private untimed = 0;
+  private untimedSince = 0;
+  private group = 1;
   /** Number of bytes that the link can see. */
   private published = 0;
   /** A getter of the value that is being written may call back. */
@@ -39,15 +60,24 @@ export class Outbox {
     this.memory = memoryGauge(welcome.reportsMemory, env);
   }
 
-  /** Adds the result of a task, or its failure if that cannot be cloned. Like the next two, it returns the time. */
-  result(task: Attempt, result: unknown): number {
+  /**
+   * Adds the result of a task, or its failure if that cannot be cloned. Like the next two, it returns the time.
+   *
+   * @param isInRow - it did not wait. If it is tiny, time may stand still, so that a later task seems to run for both.
+   */
+  result(task: Attempt, result: unknown, isInRow: boolean): number {
+    const wrapped = typeof result === 'object' ? unwrapTransfer(result) : undefined;
+    const value = wrapped ? wrapped.value : result;
     try {
-      if (typeof result === 'object')
-        return this.movable('result', result, (moved) => this.outcome(RESULT, task, moved));
-      this.write('result', result);
-      return this.outcome(RESULT, task);
-    } catch (error) {
-      return this.failure(task, error);
+      const moved = this.write(value, wrapped?.list);
+      const isPlain = isInRow && !task.timed && !task.children && task.lease === this.nextLease;
+      if (!isPlain || this.untimed + 1 >= this.group) return this.outcome(RESULT, task, moved);
+      this.writer.byte(NEXT_RESULT);
+      this.nextLease++;
+      if (this.untimed++ === 0) this.untimedSince = task.startedAt;
+      return this.flushIfDue(moved) ?? task.startedAt;
+    } catch (thrown) {
+      return this.failure(task, cloneError('result', value, thrown));
     }
   }
 
@@ -71,12 +101,17 @@ export class Outbox {
    * @throws DOMException: `DataCloneError`, if it cannot be cloned.
    */
   part(lease: LeaseId, index: number, result: unknown): void {
-    this.movable(`result ${index}`, result, (moved) => {
-      this.writer.byte(PART);
-      this.writer.number(lease);
-      this.writer.number(index);
+    const { writer } = this;
+    const { value, list } = unwrapTransfer(result) ?? { value: result };
+    try {
+      const moved = this.write(value, list);
+      writer.byte(PART);
+      writer.number(lease);
+      writer.number(index);
       this.flushIfDue(moved);
-    });
+    } catch (thrown) {
+      throw cloneError(`result ${index}`, value, thrown);
+    }
   }
 
   /** Sends a snapshot of what a task has reported, after all that waits. */
@@ -93,20 +128,26 @@ export class Outbox {
     const { shared, published } = this;
     const { length } = this.writer;
     if (!shared || length === published) return;
-    shared.publish(published, length);
+    shared.publish(published, outboxState(this.messages, length));
     this.published = length;
-    shared.store(OUTBOX_STATE, outboxState(this.messages, length));
   }
 
   /** Sends what waits. Returns the time. */
   flush(moved?: TransferList): number {
     const { writer, env } = this;
     if (writer.length > 0 && !this.isWriting) {
+      if (this.untimed > 0) {
+        const ranMs = env.now() - this.untimedSince;
+        writer.write(ranMs);
+        writer.byte(TIME);
+        this.timed(ranMs, this.untimed);
+      }
       const memory = this.memory();
       if (memory) {
         writer.write(memory);
         writer.byte(MEMORY);
       }
+      this.nextLease = -1;
       env.post(writer.take(), moved);
       this.published = 0;
       this.shared?.store(OUTBOX_STATE, outboxState(++this.messages, 0));
@@ -115,44 +156,39 @@ export class Outbox {
     return env.now();
   }
 
-  /** Writes a result that may be wrapped by `transfer`, and lets `finish` write the rest of its entry. */
-  private movable<R>(root: CloneRoot, result: unknown, finish: (moved: TransferList | undefined) => R): R {
-    const wrapped = unwrapTransfer(result);
-    const value = wrapped ? wrapped.value : result;
-    const moved = wrapped && !this.welcome.remote ? toMove(wrapped.list) : undefined;
+  /** Begins an entry with a result. Returns what must be moved with it. */
+  private write(value: unknown, list: TransferList | undefined): TransferList | undefined {
+    const moved = list && !this.welcome.remote ? toMove(list) : undefined;
     // It travels alone, because only the attempt to send it shows whether it can be moved.
     if (moved) this.flush();
-    this.write(root, value, moved);
-    try {
-      return finish(moved);
-    } catch (thrown) {
-      throw cloneError(root, value, thrown);
-    }
-  }
-
-  private write(root: CloneRoot, value: unknown, moved?: TransferList): void {
     this.isWriting = true;
     try {
       this.writer.write(value, moved);
-    } catch (thrown) {
-      throw cloneError(root, value, thrown);
     } finally {
       this.isWriting = false;
     }
+    return moved;
   }
 
   private outcome(kind: number, task: Attempt, moved?: TransferList): number {
     const { writer } = this;
+    const { lease } = task;
     const children = kind === FAILURE ? undefined : task.children;
     const time = this.env.now();
+    const ranMs = time - task.startedAt;
+    this.timed(ranMs, this.untimed + 1);
+    this.nextLease = lease + 1;
     writer.byte(kind | (task.timed ? TIMED : 0) | (children ? HAS_CHILDREN : 0));
-    writer.number(task.lease);
-    writer.number(time - task.startedAt);
-    if (children) {
-      writer.size(children.length);
-      for (const child of children) writer.write(child);
-    }
+    writer.number(lease);
+    writer.number(ranMs);
+    // They are snapshots, so they share nothing.
+    if (children) writer.write(children, undefined, false);
     return this.flushIfDue(moved) ?? time;
+  }
+
+  private timed(ranMs: number, count: number): void {
+    this.group = ranMs < TINY_MS * count ? Math.min(MAX_GROUP, 2 * this.group) : 1;
+    this.untimed = 0;
   }
 
   /** Natives are not copied yet, and the link sees neither them nor what has outgrown the shared memory. */

@@ -8,7 +8,7 @@ import { TaskClaims } from '../wire/task-claims.js';
 import type { TasksFrame } from '../wire/worker-frames.js';
 import { Backlog, type Batch } from './backlog.js';
 import { markBegun, markEnded } from './lease-state-writer.js';
-import { detectMultiResult } from './multi-result/detect-multi-result.js';
+import { detectMultiResult, type MultiResult } from './multi-result/detect-multi-result.js';
 import { MultiResultTasks } from './multi-result/multi-result-tasks.js';
 import { Outbox } from './outbox.js';
 import { ProgressThrottle } from './progress-throttle.js';
@@ -204,16 +204,19 @@ export class TaskRunner {
     try {
       if (this.aborted.size > 0) this.refuseAborted(lease);
       const result = this.solve(value, task);
-      if (!isThenable(result)) return this.succeed(task, result);
-      this.env.gate?.close();
-      Promise.resolve(result).then(
-        (settled) => this.settleAndPump(() => this.succeed(task, settled)),
-        (error) => this.settleAndPump(() => this.fail(task, error)),
-      );
-      return this.env.now();
+      return isThenable(result) ? this.awaitResult(task, result) : this.succeed(task, result, true);
     } catch (error) {
       return this.fail(task, error);
     }
+  }
+
+  private awaitResult(task: RunningTask, result: PromiseLike<unknown>): number {
+    this.env.gate?.close();
+    Promise.resolve(result).then(
+      (settled) => this.settleAndPump(() => this.succeed(task, settled, false)),
+      (error) => this.settleAndPump(() => this.fail(task, error)),
+    );
+    return this.env.now();
   }
 
   private refuseAborted(lease: LeaseId): void {
@@ -238,16 +241,18 @@ export class TaskRunner {
     this.resumeLater();
   }
 
-  private succeed(task: RunningTask, result: unknown): number {
+  private succeed(task: RunningTask, result: unknown, isInRow: boolean): number {
     const results = detectMultiResult(result);
-    if (results) {
-      this.inTask(task, () => this.multiResults.begin(task, results));
-      return this.env.now();
-    }
+    if (results) return this.emit(task, results);
     // An earlier attempt gave several results, and this one was among them.
     if (task.skip > 0) return this.end(task);
     task.settle();
-    return this.leave(task, this.outbox.result(task, result));
+    return this.leave(task, this.outbox.result(task, result, isInRow));
+  }
+
+  private emit(task: RunningTask, results: MultiResult): number {
+    this.inTask(task, () => this.multiResults.begin(task, results));
+    return this.env.now();
   }
 
   private end(task: RunningTask): number {

@@ -12,7 +12,13 @@ import {
   runningLeases,
   tagOf,
 } from '../../../wire/shared-lease-state.js';
-import { OUTBOX_BYTES, REVOCATIONS, SHARED_CELLS, type SharedMemory } from '../../../wire/shared-memory.js';
+import {
+  OUTBOX_BYTES,
+  OUTBOX_STATE,
+  REVOCATIONS,
+  SHARED_CELLS,
+  type SharedMemory,
+} from '../../../wire/shared-memory.js';
 import { openUnnamedFile } from './open-unnamed-file.js';
 
 /** Time between two looks at the aborted leases, in ms: a look takes a microsecond. */
@@ -48,8 +54,9 @@ class FileCopy {
     return this.outbox.slice(0, length);
   }
 
-  publish(from: number, to: number): void {
-    this.write(this.outbox.byteOffset + from, to - from);
+  publish(from: number, state: number): void {
+    this.write(this.outbox.byteOffset + from, (state & OUTBOX_BYTES) - from);
+    this.cells[OUTBOX_STATE] = state;
   }
 
   protected readCell(cell: number): number {
