@@ -2,6 +2,7 @@ import pLimit from 'p-limit';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { BrowserName } from '../../scripts/browsers.mjs';
+import { travelColumn } from '../support/travel-table.js';
 import type { Scenarios } from './app/main.js';
 import { buildApp, bundlesOf, installApp, type Serving, serveDev, servePreview } from './support/app.js';
 import { BROWSERS, INSECURE_HOST, startBrowser } from './support/browsers.js';
@@ -177,6 +178,21 @@ describe.each(variants)('$browser, from $name', (variant) => {
 
   test('transform() stands between two web streams', async () => {
     expect(await run('webStreams')).toEqual({ count: 1_000, sum: 499_500 });
+  });
+
+  test('the table of what travels is true', async () => {
+    const cells = await run('travels', /WebAssembly|Content.Security/);
+    expect(travelColumn('browsers')).toMatchObject(cells);
+    // A page has no Buffer, and may lack shared memory, keys and WebAssembly.
+    expect(Object.keys(cells).length).toBeGreaterThanOrEqual(10);
+  });
+
+  test('a result is what it was when it was returned', async () => {
+    expect(await run('reusesResult')).toBe(0);
+  });
+
+  test('with shared memory, nothing waits behind a long task', async () => {
+    expect(await run('passesLongTask')).toBe(variant.isolated ? 80 : 0);
   });
 
   test('a buffer moves there and back', async () => {

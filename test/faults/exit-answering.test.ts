@@ -17,11 +17,11 @@ it('a worker that exits while a result is copied is lost under that task, not by
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
 });
 
-it('its neighbours, whose results were copied with it, lose nothing', async () => {
+it('its neighbours in the batch lose nothing', async () => {
   const pool = open({ size: 1, batch: 8 });
   const tasks = [...echoes(5), exits, ...echoes(5)];
   const outcomes = await all(pool.outcomes(tasks, { maxAttempts: 1 }));
   expect(outcomes.filter(({ status }) => status === 'done')).toHaveLength(10);
   expect(outcomes.filter(({ status }) => status === 'failed')).toMatchObject([{ index: 5 }]);
-  expect(await closed(pool)).toMatchObject({ done: 10, failed: 1, lostWorkers: 2 });
+  expect(await closed(pool)).toMatchObject({ done: 10, failed: 1, lostWorkers: 1 });
 });

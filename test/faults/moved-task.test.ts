@@ -1,36 +1,42 @@
-import { TaskError } from 'rearguard';
+import { TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { echoes, mission, open } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
-it.each([
-  ['its worker was lost', { do: 'exit', code: 1 }],
-  ['it failed', { do: 'throw', message: 'not yet' }],
-])('fails a task that is to have another attempt, but has moved away with the first, because %s', async (_, first) => {
-  const bytes = new Uint8Array(8);
+/** Smaller buffers are copied. */
+const LARGE = 2 ** 17;
+
+async function failsFirst(first: object, size: number) {
+  const bytes = new Uint8Array(size);
   const task = { do: 'inTurn', turns: [first, { do: 'echo', value: 1 }], bytes };
-  const { failure, status } = await mission([task], {
-    size: 1,
-    transferTask: () => [bytes.buffer],
-    retry: { attempts: 2 },
-  });
-  expect(failure?.error).toBeInstanceOf(TaskError);
-  expect(status).toMatchObject({ failed: 1, retried: 1 });
+  const run = await mission([task], { size: 1, transferTask: () => [bytes.buffer], retry: { attempts: 2 } });
+  return { ...run, left: bytes.length };
+}
+
+it.each([
+  ['its worker was lost', { do: 'uncaught', message: 'broken' }, WorkerLostError],
+  ['it failed', { do: 'throw', message: 'broken' }, TaskError],
+])('a task that has moved fails with its own error when %s, and a small one runs again', async (_, first, Class) => {
+  const { failure, status } = await failsFirst(first, LARGE);
+  expect(failure?.error).toBeInstanceOf(Class);
+  expect(failure?.error).toMatchObject({ cause: { message: 'broken' } });
+  expect(status).toMatchObject({ failed: 1, retried: 0 });
+  expect(await failsFirst(first, LARGE - 1)).toMatchObject({ results: [1], left: LARGE - 1 });
 });
 
 it('rejects a run() whose task has moved away before', async () => {
   await using pool = open({ size: 1 });
-  const bytes = new Uint8Array(8);
+  const bytes = new Uint8Array(LARGE);
   const task = { do: 'byteLength', buffer: bytes.buffer, bytes };
-  expect(await pool.run(task, { transfer: [bytes.buffer] })).toBe(8);
+  expect(await pool.run(task, { transfer: [bytes.buffer] })).toBe(LARGE);
   await expect(pool.run(task, { transfer: [bytes.buffer] })).rejects.toBeInstanceOf(TaskError);
   expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');
 });
 
-it('fails those of a message whose memory went with another one of it', async () => {
-  const shared = new ArrayBuffer(8);
+it('fails those whose memory went with an earlier task', async () => {
+  const shared = new ArrayBuffer(LARGE);
   const bytes = new Uint8Array(shared);
   const letters: { index: number }[] = [];
   const tasks = [...echoes(4), ...[1, 2, 3].map((value) => ({ do: 'echo', value, bytes })), ...echoes(4)];
@@ -50,7 +56,7 @@ it('fails those of a message whose memory went with another one of it', async ()
 
 it('fails a task whose result has moved away before', async () => {
   await using pool = open({ size: 1 });
-  expect(await pool.run({ do: 'sameBytes' })).toEqual(new Uint8Array(8));
+  expect(await pool.run({ do: 'sameBytes' })).toHaveLength(LARGE);
   await expect(pool.run({ do: 'sameBytes' })).rejects.toMatchObject({
     name: 'TaskError',
     cause: { name: 'DataCloneError' },

@@ -140,11 +140,11 @@ it('ten runs in a row leave the process as it was', async () => {
 });
 
 it('moves what transfer and transferTask name', async () => {
-  const buffer = new ArrayBuffer(1_000);
+  const buffer = new ArrayBuffer(200_000);
   const { results } = await mission([{ do: 'byteLength', buffer }], {
     transferTask: (task) => [task.buffer as ArrayBuffer],
   });
-  expect(results).toEqual([1_000]);
+  expect(results).toEqual([200_000]);
   expect(buffer.byteLength).toBe(0);
   const { results: bytes } = await mission([{ do: 'bytes', size: 64 }]);
   expect((bytes[0] as Uint8Array).byteLength).toBe(64);

@@ -2,10 +2,11 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { PoolOptions, SolveOptions } from 'rearguard';
 import { expect, it } from 'vitest';
-import { type BatchClaims, createBatchClaims, RevocableBatches } from '../../src/wire/shared-batch-claims.js';
+import { createSharedBuffer, ThreadMemory } from '../../src/wire/shared-memory.js';
+import { RevocableTasks } from '../../src/wire/task-claims.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Gate, gate } from '../support/gate.js';
-import { all, closed, type Deed, fixture, latest, open, until } from '../support/mission.js';
+import { all, closed, type Deed, fixture, open } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -15,28 +16,29 @@ const PATIENCE_MS = 15_000;
 it('a task is begun or taken back, never both and never neither, however two threads race for it', async () => {
   const rounds = 4_000;
   const size = 4;
-  const cells = createBatchClaims() as BatchClaims;
-  const offers = new RevocableBatches(cells);
-  const ready = new Int32Array(new SharedArrayBuffer(4));
+  const shared = createSharedBuffer() as SharedArrayBuffer;
+  const revocable = new RevocableTasks(new ThreadMemory(shared));
+  // The number of batches that were sent, and the last one that the worker has passed.
+  const ready = new Int32Array(new SharedArrayBuffer(8));
   const begun = new Int32Array(new SharedArrayBuffer(4 * rounds * size));
   const taken = new Int32Array(rounds * size);
   const worker = new Worker(fixture('claims.worker.mjs'));
-  worker.postMessage({ cells, ready, begun, rounds, size });
+  worker.postMessage({ shared, ready, begun, rounds, size });
   await once(worker, 'online');
   const until = performance.now() + PATIENCE_MS;
-  const take = (count: number): void => {
-    for (const lease of offers.revokeUnstarted(count)) taken[lease] = (taken[lease] as number) + 1;
-    if (performance.now() > until) throw new Error('the worker does not go on');
+  const count = (leases: readonly number[]): void => {
+    for (const lease of leases) taken[lease] = (taken[lease] as number) + 1;
   };
   try {
-    for (let round = 0; round < rounds; ) {
-      if (offers.add(round * size, size) !== undefined) {
-        round++;
-        Atomics.store(ready, 0, round);
-      }
-      take(1 + (round % 3));
+    for (let round = 0; round < rounds; round++) {
+      while (Atomics.load(ready, 1) < round - 16)
+        if (performance.now() > until) throw new Error('the worker does not go on');
+      revocable.add(round * size, size);
+      Atomics.store(ready, 0, round + 1);
+      count(revocable.revoke(1 + (round % 3)));
     }
-    await once(worker, 'exit');
+    const [refused] = await once(worker, 'message');
+    for (const frame of revocable.returned(refused)) if (frame.type === 'returned') count(frame.leases);
   } finally {
     await worker.terminate();
   }
@@ -118,26 +120,4 @@ it('workers die while tasks are taken back from them, and each task is solved on
   const results = (await all(pool.solve(deeds))) as number[];
   expect(results.sort((a, b) => a - b)).toEqual([...Array(3_000).keys()]);
   expect(await closed(pool)).toMatchObject({ done: 3_000, retried: 6 });
-});
-
-it('tasks that have moved are not taken back, and are solved all the same', async () => {
-  const held = gate();
-  const pool = open({ batch: 8 });
-  const buffers: Deed[] = Array.from({ length: 5 }, (_, i) => ({ do: 'byteLength', buffer: new ArrayBuffer(i + 1) }));
-  const tasks: Deed[] = [{ do: 'gate', gate: held.cells, value: 0 }, ...buffers];
-  const transferTask = ({ buffer }: Deed) => (buffer ? [buffer as ArrayBuffer] : []);
-  const results = all(pool.solve(tasks, { transferTask }));
-  await held.arrived(1);
-  const { inFlight } = await until(
-    pool.status$,
-    ({ done, inFlight, queued }) => queued === 0 && done + inFlight === 6 && done > 0,
-  );
-  // Some tasks went to the worker of the running one. Their bytes were transferred, so they cannot be taken back.
-  await until(pool.quorum$, ({ members }) => members.filter(({ state }) => state === 'idle').length === 1);
-  const left = latest(pool.status$);
-  expect(left.inFlight).toBeGreaterThan(1);
-  expect(left.inFlight).toBeLessThanOrEqual(inFlight);
-  held.open();
-  expect(((await results) as number[]).sort()).toEqual([0, 1, 2, 3, 4, 5]);
-  expect(await closed(pool)).toMatchObject({ done: 6, retried: 0 });
 });

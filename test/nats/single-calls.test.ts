@@ -3,6 +3,7 @@ import { openNatsPool } from 'rearguard/nats';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { packDown } from '../../src/wire/frame-codec.js';
+import { ValueWriter } from '../../src/wire/value-writer.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { hosted, numbers } from '../support/nats/hosted.js';
 import { natsServer } from '../support/nats/server.js';
@@ -21,7 +22,8 @@ async function callInTurn(count: number, options: Parameters<typeof hosted>[1]) 
   const { lostWorkers } = await firstValueFrom(host.status$);
   await pool.close();
   await host.close();
-  const wakes = posts.mock.calls.filter(([message]) => message === packDown({ type: 'wake' })).length;
+  const wake = packDown({ type: 'wake' }, new ValueWriter({}));
+  const wakes = posts.mock.calls.filter(([message]) => message === wake).length;
   return { results, wakes, lostWorkers };
 }
 

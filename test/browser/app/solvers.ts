@@ -1,4 +1,5 @@
 import { openPool } from 'rearguard';
+import { whatTravels } from './travellers.js';
 
 export async function namesAndWindows(): Promise<unknown[]> {
   const named = openPool<typeof import('./workers/named.worker.js')>(
@@ -13,4 +14,39 @@ export async function namesAndWindows(): Promise<unknown[]> {
   const results = await Promise.all([named.call.double(2), named.call.negate(2), windows]);
   await Promise.all([named.close(), batch.close()]);
   return results;
+}
+
+const openAny = (size: number) =>
+  openPool<typeof import('./workers/any.worker.js')>(
+    () => new Worker(new URL('./workers/any.worker.ts', import.meta.url), { type: 'module' }),
+    { size, checkClones: true },
+  );
+
+export async function travels(): Promise<Record<string, string>> {
+  const pool = openAny(1);
+  return whatTravels((value) => pool.run({ do: 'echo', value })).finally(() => pool.close());
+}
+
+/** Counts the results that are those of another task. */
+export async function reusesResult(): Promise<number> {
+  const pool = openAny(1);
+  const results = await pool.map(Array.from({ length: 2_000 }, (_, n) => ({ do: 'reuse', n }) as const));
+  await pool.close();
+  return results.filter((result, n) => (result as Int32Array)[0] !== n).length;
+}
+
+/** Ends only if the calls before and behind a blocked one are answered while it blocks. It needs shared memory. */
+export async function passesLongTask(): Promise<number> {
+  if (!crossOriginIsolated) return 0;
+  const pool = openAny(2);
+  const calls = () => Array.from({ length: 40 }, () => pool.run({ do: 'echo', value: 1 }));
+  for (let round = 0; round < 20; round++) await Promise.all(calls());
+  const blocked = new AbortController();
+  const before = calls();
+  const long = pool.run({ do: 'spin-until-aborted' }, { signal: blocked.signal }).catch(() => undefined);
+  const { length } = await Promise.all([...before, ...calls()]);
+  blocked.abort();
+  await long;
+  await pool.close();
+  return length;
 }

@@ -25,15 +25,16 @@ describe('a value that travels to another machine', () => {
     fc.assert(fc.property(fc.anything(all), (value) => void expect(copy(value)).toEqual(structuredClone(value))));
   });
 
-  it.each([16, 1_000, 100_000])('has a buffer of its own for each view of %i bytes', (size) => {
-    const { buffer } = Uint8Array.from({ length: size + 64 }, (_, n) => n);
-    const views = copy([
+  it.each([16, 100_000])('has a buffer of its own for each view of %i bytes', (size) => {
+    const { buffer } = Uint8Array.from({ length: 3 * size + 8 }, (_, n) => n);
+    const sent = [
       Buffer.from(buffer, 8, size),
-      new Float64Array(buffer, 8, size / 8),
-      new DataView(buffer, 8, size),
-    ]);
-    expect(views.map((view) => view.constructor)).toEqual([Uint8Array, Float64Array, DataView]);
-    for (const view of views) expect(Buffer.from(view.buffer).equals(Buffer.from(buffer, 8, size))).toBe(true);
+      new Float64Array(buffer, 8 + size, size / 8),
+      new DataView(buffer, 8 + 2 * size),
+    ];
+    const views = copy(sent);
+    expect(views).toStrictEqual(sent);
+    expect(views.map((view) => view.buffer.byteLength)).toEqual([size, size, size]);
   });
 
   it('keeps cycles, and what it refers to twice', () => {
@@ -67,12 +68,8 @@ describe.each<[string, (inner: unknown) => unknown]>([
 ])('nested %s', (_what, wrap) => {
   const nested = (depth: number): unknown => Array.from({ length: depth }).reduce(wrap, null);
 
-  it('arrive up to a depth of 1,500', () => {
-    expect(copy(nested(1_500))).toBeInstanceOf(Object);
-  });
-
-  it('are refused by their sender before the receiver could fail to read them', () => {
-    expect(() => encode(nested(1_600))).toThrow('more than 1500 levels of nesting');
+  it('arrive at any depth', () => {
+    expect(copy(nested(10_000))).toBeInstanceOf(Object);
   });
 });
 
@@ -88,5 +85,5 @@ it('reads what a newer V8 has written', ({ onTestFinished }) => {
     this.writeRawBytes(Uint8Array.of(255, 16));
   });
   onTestFinished(() => header.mockRestore());
-  expect(copy({ bytes: new ArrayBuffer(3) })).toEqual({ bytes: new ArrayBuffer(3) });
+  expect(copy({ pattern: /a/ })).toEqual({ pattern: /a/ });
 });

@@ -1,8 +1,8 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cloneError, refuseLoss } from '../../../src/wire/clone-error.js';
 import { findCloneLoss } from '../../../src/wire/find-clone-loss.js';
+import { snapshot } from '../../../src/wire/pack-values.js';
 
 class Hidden {
   readonly #value = 1;
@@ -29,14 +29,13 @@ const isRefused = (value: unknown): boolean => {
   return error !== undefined;
 };
 
-/** Does what the sender does: first the check, then the clone. */
+/** Does what the sender does. */
 function failing(value: unknown): Error | undefined {
   try {
-    refuseLoss('task', value);
-    structuredClone(value);
+    snapshot('task', value, { checkClones: true });
     return undefined;
   } catch (thrown) {
-    return cloneError('task', value, thrown) as Error;
+    return thrown as Error;
   }
 }
 
@@ -125,14 +124,6 @@ describe('paths', () => {
   ])('of what the clone refuses: %s', (message, value) => {
     const error = failing(value);
     expect(error?.message).toBe(`${message}, which cannot be cloned`);
-    expect(error).toHaveProperty('cause.name', 'DataCloneError');
-  });
-
-  test('of what the clone refuses are found before the value is sent, because Deno refuses it only by itself', () => {
-    const refused = new Set([Promise.resolve()]);
-    expect(() => refuseLoss('task', { refused })).toThrow(
-      /^task\.refused\.values\(\)\[0\] is a Promise, which cannot be cloned$/,
-    );
   });
 
   test('of a detached buffer', () => {

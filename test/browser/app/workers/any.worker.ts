@@ -2,6 +2,7 @@ import { exposeSolver, transfer } from 'rearguard/worker';
 
 export type Task =
   | { do: 'echo'; value: unknown }
+  | { do: 'reuse'; n: number }
   | { do: 'tree'; depth: number }
   | { do: 'throw'; message: string }
   | { do: 'throw-outside' | 'reject-outside' | 'close' | 'vanish' | 'loop' | 'wait' | 'give-function' }
@@ -16,6 +17,8 @@ const goWithoutAWord = self.close.bind(self);
 /** Tells the page that a task was begun. */
 const begun = new BroadcastChannel('begun');
 
+const reused = new Int32Array(1);
+
 const never = (): Promise<never> => new Promise(() => undefined);
 
 class Odd extends TypeError {
@@ -28,6 +31,8 @@ export default exposeSolver<Task, unknown>(
     switch (task.do) {
       case 'echo':
         return task.value;
+      case 'reuse':
+        return reused.fill(task.n);
       case 'tree':
         if (task.depth > 0) for (let i = 0; i < 2; i++) context.enqueue({ do: 'tree', depth: task.depth - 1 });
         return task.depth;

@@ -3,6 +3,9 @@ import { all, errorOf, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 
+/** Smaller buffers are copied. */
+const LARGE = 2 ** 17;
+
 export const promises = {
   'values arrive as structuredClone copies them': () =>
     withSharedPool(async (pool) => {
@@ -37,15 +40,15 @@ export const promises = {
 
   'a buffer is moved to the worker and back, and is empty on the side that gave it': () =>
     withSharedPool(async (pool) => {
-      const bytes = new Uint8Array([0, 1, 255]);
+      const bytes = new Uint8Array(LARGE).fill(1);
       const inverted = await pool.run({ do: 'invert', bytes }, { transfer: [bytes.buffer] });
-      assert.deepEqual([...inverted], [255, 254, 0]);
+      assert.deepEqual([inverted.length, inverted[0]], [LARGE, 254]);
       assert.equal(bytes.length, 0);
     }),
 
   'transferTask moves the buffers of a stream': () =>
     withSharedPool(async (pool) => {
-      const tasks = [1, 2, 3].map((n) => ({ do: 'invert', bytes: new Uint8Array([n]) }));
+      const tasks = [1, 2, 3].map((n) => ({ do: 'invert', bytes: new Uint8Array(LARGE).fill(n) }));
       const results$ = pool.solve(tasks, { ordered: true, transferTask: ({ bytes }) => [bytes.buffer] });
       assert.deepEqual(
         (await all(results$)).map(([n]) => n),
@@ -57,12 +60,12 @@ export const promises = {
       );
     }),
 
-  'a small Buffer arrives, whether it can be moved or must be copied': (ability) =>
+  'a small Buffer is copied although it is to be moved, and stays a Buffer': () =>
     withSharedPool(async (pool) => {
+      const text = `small, but longer than what is written letter by letter: \ud800 €`;
       const small = Buffer.from('small');
-      const bytes = await pool.run({ do: 'bytes', value: small }, { transfer: [small.buffer] });
-      assert.equal(Buffer.from(bytes).toString(), 'small');
-      ability('moving a small `Buffer`', small.length === 0 ? 'moved' : 'copied');
+      const [bytes, same] = await pool.run(echo([small, text]), { transfer: [small.buffer] });
+      assert.deepEqual([`${bytes}`, `${small}`, same], ['small', 'small', text]);
     }),
 
   'a small Buffer that a worker gives away arrives as well': () =>

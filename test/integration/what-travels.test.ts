@@ -1,0 +1,67 @@
+import { openPool } from 'rearguard';
+import { openNatsPool, serveWorkers } from 'rearguard/nats';
+import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { describe, expect, it } from 'vitest';
+import { whatTravels } from '../browser/app/travellers.js';
+import { expectNothingLeftBehind } from '../support/footprint.js';
+import { anyWorker, type Deed, open } from '../support/mission.js';
+import { travelColumn } from '../support/travel-table.js';
+
+expectNothingLeftBehind();
+
+async function openHosted() {
+  const where = { connection: inlineNats(), name: 'travels' };
+  const host = serveWorkers({ ...where, worker: anyWorker, size: 1 });
+  const pool = openNatsPool<Deed, unknown>(where);
+  return {
+    run: (task: Deed) => pool.run(task),
+    async [Symbol.asyncDispose]() {
+      await pool.close();
+      await host.close();
+    },
+  };
+}
+
+const WAYS = {
+  threads: () => open({ size: 1 }),
+  processes: () => open({ size: 1, isolation: 'process' }),
+  hosts: openHosted,
+};
+
+it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (column, openWay) => {
+  await using pool = await openWay();
+  expect(await whatTravels((value) => pool.run({ do: 'echo', value }))).toEqual(travelColumn(column));
+});
+
+it('inline workers get what threads get', async () => {
+  await using pool = openPool(inlineWorker(({ value }: { value: unknown }) => value));
+  expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
+});
+
+it.each([
+  ['processes', 'another process'],
+  ['hosts', 'another machine'],
+] as const)('a result that cannot travel from %s fails its task once, with its path', async (way, where) => {
+  await using pool = await WAYS[way]();
+  await expect(pool.run({ do: 'blob' })).rejects.toMatchObject({
+    attempts: 1,
+    message: expect.stringContaining(`result.content is a Blob, which cannot be sent to ${where}`),
+  });
+});
+
+describe.each(['thread', 'process'] as const)('setupData of a %s', (isolation) => {
+  it('travels as a task does, and is what it was when the pool was opened', async () => {
+    const setupData = { bytes: Buffer.from('hi') };
+    await using pool = open({ size: 1, isolation, setupData });
+    setupData.bytes.fill(0);
+    expect(await pool.run({ do: 'setupData' })).toStrictEqual({ bytes: Buffer.from('hi') });
+  });
+});
+
+it('setupData and messages that cannot reach a process are refused at the call', async () => {
+  const value = { content: new Blob(['a']) };
+  const why = 'content is a Blob, which cannot be sent to another process';
+  expect(() => open({ isolation: 'process', setupData: value })).toThrow(`setupData.${why}`);
+  await using pool = open({ size: 1, isolation: 'process' });
+  expect(() => pool.broadcast(value)).toThrow(`message.${why}`);
+});

@@ -1,0 +1,12 @@
+import { readFileSync } from 'node:fs';
+
+/** Returns a column of the table "What travels" in the guide, by the title of each row. */
+export function travelColumn(title: string): Record<string, string | undefined> {
+  const page = readFileSync(new URL('../../docs/guides/workers.md', import.meta.url), 'utf8');
+  const [table = ''] = /^\| value \| threads \|.*\n(\|.*\n)+/m.exec(page) ?? [];
+  const [titles = [], , ...rows] = table
+    .trim()
+    .split('\n')
+    .map((line) => line.slice(2, -2).split(' | '));
+  return Object.fromEntries(rows.map((cells) => [cells[0], cells[titles.indexOf(title)]]));
+}

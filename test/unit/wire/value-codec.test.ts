@@ -1,0 +1,183 @@
+import { deepStrictEqual } from 'node:assert';
+import { createSecretKey } from 'node:crypto';
+import { runInNewContext } from 'node:vm';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { detach, snapshot, toMove, unpack, unpackAll } from '../../../src/wire/pack-values.js';
+import type { CloneRules } from '../../../src/wire/value-format.js';
+import { ValueWriter } from '../../../src/wire/value-writer.js';
+import { runs } from '../../support/property-runs.js';
+
+/** Sends values in one message, and leaves out those that are refused. */
+function together<V>(values: readonly V[]): V[] {
+  const writer = new ValueWriter({});
+  for (const value of values) {
+    try {
+      writer.write(value);
+    } catch {
+      // The others must not notice.
+    }
+  }
+  return unpackAll(detach(writer.take())) as V[];
+}
+const copy = <V>(value: V, rules: CloneRules = {}): V => snapshot('task', value, rules) as V;
+
+const anything = fc.anything({
+  withBigInt: true,
+  withBoxedValues: true,
+  withDate: true,
+  withMap: true,
+  withNullPrototype: true,
+  withSet: true,
+  withSparseArray: true,
+  withTypedArray: true,
+  withUnicodeString: true,
+});
+const text = fc.oneof(
+  fc.string({ maxLength: 80, size: 'max' }),
+  fc.string({ unit: 'binary', maxLength: 80, size: 'max' }),
+);
+/** Few keys, so that records often have those of the one before, or nearly. */
+const record = fc.dictionary(
+  fc.constantFrom('a', 'b', '1'),
+  fc.oneof(fc.double(), text, fc.constantFrom(null, {}, [])),
+);
+
+describe('values in one message', () => {
+  it('arrive as if each was cloned alone, whichever of them are refused', () => {
+    const refused = fc.record({ a: record, fresh: anything, b: fc.constant(() => 1) });
+    const values = fc.array(fc.oneof(anything, record, record, text, refused).map((value) => ({ value })));
+    fc.assert(
+      fc.property(values, (wrapped) => {
+        const sent = wrapped.map(({ value }) => value);
+        const clones = sent.flatMap((value) => (typeof Object(value).b === 'function' ? [] : [structuredClone(value)]));
+        expect(together(sent)).toStrictEqual(clones);
+      }),
+      runs(1_000),
+    );
+  });
+
+  it.each([8, 100_000])('share no object and no buffer of %i bytes', (size) => {
+    const parts = { options: {}, buffer: new ArrayBuffer(size), pattern: /a/, error: new Error('a') };
+    const [first, second] = together([parts, { ...parts }]);
+    for (const key of Object.keys(parts) as (keyof typeof parts)[]) expect(first?.[key]).not.toBe(second?.[key]);
+  });
+});
+
+it('any graph keeps its shape, however deep', () => {
+  const nodes = fc.array(fc.tuple(fc.constantFrom('record', 'array', 'map', 'set'), fc.nat()), {
+    minLength: 1,
+    maxLength: 400,
+    size: 'max',
+  });
+  const make = { record: () => ({}), array: () => [], map: () => new Map(), set: () => new Set() };
+  const link = (from: object, key: number, to: object) =>
+    from instanceof Map ? from.set(key, to) : from instanceof Set ? from.add(to) : Object.assign(from, { [key]: to });
+  /** Numbers the objects in the order in which they are found. */
+  const shapeOf = (root: object) => {
+    const found = new Map([[root, 0]]);
+    const edges: unknown[] = [];
+    for (const [node] of found) {
+      for (const next of node instanceof Map || node instanceof Set ? node.values() : Object.values(node)) {
+        if (!found.has(next)) found.set(next, found.size);
+        edges.push([node.constructor.name, found.get(node), found.get(next)]);
+      }
+    }
+    return edges;
+  };
+  fc.assert(
+    fc.property(nodes, (plan) => {
+      const graph: object[] = plan.map(([kind]) => make[kind]());
+      for (const [at, [, other]] of plan.entries()) {
+        link(graph[at] as object, 0, graph[(at + 1) % graph.length] as object);
+        link(graph[at] as object, 1, graph[other % graph.length] as object);
+      }
+      expect(shapeOf(copy(graph[0] as object))).toEqual(shapeOf(graph[0] as object));
+    }),
+    runs(100),
+  );
+});
+
+it('views of one buffer keep their bytes, and share memory where they did', () => {
+  const spans = fc.array(fc.tuple(fc.constantFrom(Uint8Array, Float64Array, DataView), fc.nat(8), fc.nat(8)), {
+    maxLength: 4,
+  });
+  const bytesOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView) =>
+    new Uint8Array(buffer, byteOffset, byteLength);
+  fc.assert(
+    fc.property(spans, fc.boolean(), (plan, hasBuffer) => {
+      const { buffer } = Uint8Array.from({ length: 128 }, (_, at) => at);
+      const views = plan.map(([View, from, length]) => new (View as typeof DataView)(buffer, 8 * from, length));
+      const sent = { views, buffer: hasBuffer ? buffer : new ArrayBuffer(0) };
+      const [arrived, expected] = [copy(sent), structuredClone(sent)].map(({ views, buffer }) => {
+        const all = [...views.map(bytesOf), new Uint8Array(buffer)];
+        for (const bytes of all) for (const at of bytes.keys()) bytes[at] = (bytes[at] as number) + 1;
+        return [views.map((view) => view.constructor), all];
+      });
+      expect(arrived).toEqual(expected);
+    }),
+    runs(500),
+  );
+});
+
+class Tagged {
+  bytes = Uint8Array.of(1);
+  get [Symbol.toStringTag](): string {
+    return 'Decimal';
+  }
+}
+
+it.each([
+  ['numbers at the edges', [-0, Number.NaN, 2 ** 31, -(2 ** 31)]],
+  ['texts beyond ASCII', ['ÿ', 'Ā', '\ud800'].flatMap((each) => [1, 50, 20_000].map((count) => each.repeat(count)))],
+  ['an array with names', /b/.exec('abc')],
+  ['an array with as many names as gaps', Object.assign(new Array(1), { name: 1 })],
+  ['keys that Object.prototype has', JSON.parse('[{"__proto__":{"a":1},"toString":1},{"__proto__":2,"toString":1}]')],
+  ['a dictionary', Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`key ${at}`, { [`inner ${at}`]: at }]))],
+  [
+    'objects of another realm',
+    runInNewContext('({ map: new Map([[1, [2]]]), date: new Date(3), bytes: new Int8Array(2) })'),
+  ],
+  ['an instance with a tag', new Tagged()],
+  ['an error with a cause', new TypeError('outer', { cause: { inner: new RangeError('inner') } })],
+  ['a buffer that can grow', Reflect.construct(ArrayBuffer, [4, { maxByteLength: 8 }])],
+])('keeps %s', (_what, value) => deepStrictEqual(copy(value), structuredClone(value)));
+
+it('a Buffer stays one, wherever it is, and takes nothing of its pool along', () => {
+  const error = copy(
+    new Error('a', { cause: new Map([[1, Object.assign(new Tagged(), { bytes: Buffer.from('hi') })]]) }),
+  );
+  const { bytes } = (error.cause as Map<number, { bytes: Buffer }>).get(1) ?? {};
+  expect([bytes?.toString('base64'), bytes?.buffer.byteLength]).toEqual(['aGk=', 2]);
+});
+
+it.each([
+  ['a key', createSecretKey(new Uint8Array(2)), 'a SecretKeyObject, which cannot be sent to another process'],
+  ['shared memory', new SharedArrayBuffer(4), 'a SharedArrayBuffer, which cannot be sent to another process'],
+  [
+    'a view of it',
+    new Int8Array(new SharedArrayBuffer(4)),
+    'an Int8Array, which cannot share its memory with another process',
+  ],
+])('%s cannot leave the process', (_what, part, why) => {
+  expect(() => copy({ list: [part] }, { remote: 'another process' })).toThrow(`task.list[0] is ${why}`);
+});
+
+it('a long path is shown by its ends', () => {
+  const chain = Array.from({ length: 5_000 }).reduce((next) => ({ next }), { last: () => 1 });
+  expect(() => copy(chain)).toThrow(`task${'.next'.repeat(6)}…${'.next'.repeat(5)}.last is a function`);
+});
+
+it('a message whose end is missing cannot be read', () => {
+  const writer = new ValueWriter({});
+  writer.write({ text: 'abc', list: [1.5, new Uint8Array(3)] });
+  const bytes = writer.take() as Uint8Array;
+  for (let end = 0; end < bytes.length; end++) expect(() => unpack(bytes.subarray(0, end))).toThrow(RangeError);
+});
+
+it('buffers are moved from 128 KiB on, and so is what cannot be copied', () => {
+  const [small, large] = [new ArrayBuffer(2 ** 17 - 1), new ArrayBuffer(2 ** 17)];
+  const stream = new ReadableStream();
+  expect(toMove([small, new SharedArrayBuffer(2 ** 20)])).toBeUndefined();
+  expect(toMove([small, large, stream, large])).toEqual([large, stream]);
+});
