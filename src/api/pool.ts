@@ -34,7 +34,10 @@ export interface TaskOptions<T = unknown> {
   readonly solver?: string | undefined;
   /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. */
   readonly signal?: AbortSignal | undefined;
-  /** Objects of the task that are moved to the worker instead of being copied. */
+  /**
+   * Objects of the task that are moved to the worker instead of being copied. Buffers below 128 KiB are copied all the
+   * same. A task that has moved something has one attempt: see `SolveOptions.transferTask`.
+   */
   readonly transfer?: TransferList | undefined;
   /**
    * Maximum running time of an attempt in milliseconds, above 0. After that it fails with a `TaskTimeoutError`. The

@@ -174,7 +174,7 @@ export interface PoolOptions<T = unknown> {
   readonly queueBytes?: number | undefined;
   /**
    * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds a few
-   * milliseconds of work. Default `'auto'`.
+   * milliseconds of work, and apart from speed no program can tell that from tasks that travel alone. Default `'auto'`.
    */
   readonly batch?: 'auto' | number | undefined;
   /**
@@ -275,7 +275,7 @@ export interface PoolOptions<T = unknown> {
   readonly logs?: 'inherit' | 'capture' | 'ignore' | undefined;
   /** Name of the worker threads, shown by debuggers. Default `rearguard`. */
   readonly name?: string | undefined;
-  /** Passed to `setup` in every worker. Any value that can be cloned. */
+  /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. */
   readonly setupData?: unknown;
   /**
    * Whether values that would be silently changed by cloning are refused. These are:
@@ -417,8 +417,10 @@ export interface SolveOptions<T, R, P = R> {
    */
   readonly resultCapacity?: number | undefined;
   /**
-   * Returns the objects of a task that are moved to the worker instead of being copied. They cannot be used on this
-   * side afterwards, and they are missing if the task needs another attempt. Worker processes get copies.
+   * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
+   * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes and hosts get copies. A task that
+   * has moved something has one attempt, whatever `retry` and `maxAttempts` say. It is called once, when the task is
+   * queued. If it throws, the stream ends with that error.
    */
   transferTask?(task: T): TransferList;
   /**

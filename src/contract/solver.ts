@@ -45,19 +45,19 @@ export interface TaskContext<T = unknown> {
   /**
    * Adds a child task to the stream of this task. It is queued once this attempt succeeds, and discarded if the attempt
    * fails or its worker is lost. Child tasks are counted before their parent is settled, so the run cannot end without
-   * them. `queueCapacity` does not limit them.
+   * them. `queueCapacity` does not limit them. The child is copied at once.
    *
-   * @throws Error: the task is already settled.
+   * @throws Error: the task is already settled. DOMException: `DataCloneError`, if the child cannot be cloned.
    */
   enqueue(task: T): void;
   /**
-   * Reports progress: any value that can be cloned. It reaches `onProgress` of the call or the stream, before the outcome
+   * Reports progress: any value that can be cloned, which is copied at once. It reaches `onProgress` of the call or the stream, before the outcome
    * of this attempt. It does nothing once the task is settled or given up.
    *
    * **Backpressure** Up to 10 reports in a row are sent at once, then one every 50 ms, even from a loop that never
    * awaits. A report that has to wait is replaced by the next one. The last one is always sent.
    *
-   * @throws DOMException: `DataCloneError`, if the value cannot be cloned. If that shows only at the end, the attempt fails.
+   * @throws DOMException: `DataCloneError`, if the value cannot be cloned.
    * @example
    * {@includeCode ../../examples/guides/task-progress.ts}
    */

@@ -13,12 +13,12 @@ import {
   TIMED,
 } from '../wire/answer-codec.js';
 import { cloneError } from '../wire/clone-error.js';
-import { encodeError } from '../wire/encode-error.js';
 import type { WorkerInit } from '../wire/handshake.js';
-import { snapshot, toMove } from '../wire/pack-values.js';
+import { toMove } from '../wire/pack-values.js';
 import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from '../wire/shared-memory.js';
 import { ValueWriter } from '../wire/value-writer.js';
 import type { MemoryUse } from '../wire/worker-frames.js';
+import { ErrorSnapshot } from './error-snapshot.js';
 import { memoryGauge } from './memory-gauge.js';
 import type { RunningTask } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
@@ -88,9 +88,7 @@ export class Outbox {
   }
 
   failure(task: Attempt, error: unknown): number {
-    const { remote } = this.welcome;
-    // What it keeps has passed these rules. A thrown value that a clone changes is better than none.
-    const encoded = encodeError(error, (value) => snapshot('error', value, { remote }));
+    const { encoded } = ErrorSnapshot.is(error) ? error : new ErrorSnapshot(error, this.welcome);
     this.writer.write(encoded, undefined, false);
     return this.outcome(FAILURE, task);
   }

@@ -2,10 +2,10 @@ import type { BatchContext, BatchSolverModule, SolveBatch } from '../contract/ba
 import type { SolverHooks, SolverModule } from '../contract/solver.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import { isThenable } from '../interop/is-thenable.js';
-import { encodeError } from '../wire/encode-error.js';
 import { snapshot, toMove } from '../wire/pack-values.js';
 import type { CloneRules } from '../wire/value-format.js';
 import type { WindowAnswer } from '../wire/worker-frames.js';
+import { ErrorSnapshot } from './error-snapshot.js';
 import type { RunningTask } from './task-context.js';
 import { snapshotResult, transfer, unwrapTransfer } from './transfer.js';
 
@@ -95,8 +95,8 @@ function entriesOf(results: unknown, count: number, rules: CloneRules): (Entry |
   );
 }
 
-const failureOf = (error: unknown, { remote }: CloneRules): Entry => ({
-  value: encodeError(error, (value) => snapshot('error', value, { remote })),
+const failureOf = (error: unknown, rules: CloneRules): Entry => ({
+  value: new ErrorSnapshot(error, rules).encoded,
   isFailed: true,
   moved: [],
 });

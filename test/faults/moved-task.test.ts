@@ -64,6 +64,14 @@ it('fails a task whose result has moved away before', async () => {
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
 });
 
+it.each([
+  [() => JSON.parse('{'), 'SyntaxError'],
+  [() => new ArrayBuffer(1), 'OptionError'],
+])('a transferTask that throws or returns no list ends the stream, as a key does (%#)', async (transferTask, name) => {
+  const { failure } = await mission(echoes(1), { transferTask: transferTask as never });
+  expect(failure?.error).toMatchObject({ name });
+});
+
 it('fails a task that is to move what cannot be moved', async () => {
   await using pool = open({ size: 1 });
   await expect(pool.run({ do: 'echo', value: 1 }, { transfer: [{}] })).rejects.toBeInstanceOf(TaskError);

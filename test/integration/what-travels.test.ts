@@ -54,7 +54,7 @@ describe.each(['thread', 'process'] as const)('setupData of a %s', (isolation) =
     const setupData = { bytes: Buffer.from('hi') };
     await using pool = open({ size: 1, isolation, setupData });
     setupData.bytes.fill(0);
-    expect(await pool.run({ do: 'setupData' })).toStrictEqual({ bytes: Buffer.from('hi') });
+    expect(await pool.run({ do: 'data' })).toStrictEqual({ bytes: Buffer.from('hi') });
   });
 });
 

@@ -1,4 +1,5 @@
 import type { LeaseId } from '../../contract/task.js';
+import { ErrorSnapshot } from '../error-snapshot.js';
 import { pauseTimer, resumeTimer } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
 import type { ThreadEnv } from '../thread-env.js';
@@ -76,6 +77,7 @@ export class MultiResultTasks {
         }
       },
       snapshot: (value, ahead) => snapshotResult(`result ${given + ahead}`, value, task.worker),
+      snapshotError: (error) => new ErrorSnapshot(error, task.worker),
       pause(work) {
         runner.flushNow();
         env.later(work);

@@ -64,7 +64,7 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
   }
 
   error(error: unknown): void {
-    this.close({ error });
+    this.close({ error: this.port.snapshotError(error) });
   }
 
   complete(): void {

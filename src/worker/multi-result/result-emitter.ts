@@ -6,6 +6,8 @@ export interface EmitterPort {
   part(value: unknown): void;
   /** Copies a result that has to wait behind `ahead` others. Throws if it cannot be cloned. */
   snapshot(value: unknown, ahead: number): unknown;
+  /** Copies an error, for a later call of `failed`. */
+  snapshotError(error: unknown): unknown;
   /** Sends buffered answers, lets waiting frames in, then calls `work`. */
   pause(work: () => void): void;
   /** Reports that the emitter waits for credit, or that it no longer does. */

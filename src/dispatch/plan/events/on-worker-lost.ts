@@ -69,7 +69,7 @@ function failLostAttempt(
     : `${task.losses} of ${feed.maxAttempts} lost workers`;
   const who = loss.host ? `a worker on ${loss.host}` : `worker ${workerId}`;
   const error = new WorkerLostError(
-    `${who} ${loss.reason} while it ran task ${task.index} (attempt ${task.attempts + 1}, ${times})`,
+    `${who} ${loss.reason} while it ${task.moved ? 'had' : 'ran'} task ${task.index} (attempt ${task.attempts + 1}, ${times})`,
     task.value,
     task.attempts + 1,
     loss,

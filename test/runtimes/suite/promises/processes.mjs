@@ -51,13 +51,11 @@ export const promises = {
     assert.equal(isLeft, false);
   },
 
-  'shared memory in a task for a worker process is refused, or copied': (ability) =>
+  'shared memory in a task for a worker process is refused': () =>
     withPool({ isolation }, async (pool) => {
       const cells = new Int32Array(new SharedArrayBuffer(4));
       const result = await pool.run({ do: 'add', cells }).catch((error) => error);
-      if (result) assert.match(String(result), /a worker process cannot share memory with its pool: give a copy$/);
-      assert.equal(cells[0], 0);
-      ability('shared memory in a task for a worker process', result ? 'refused' : 'copied, without a warning');
+      assert.match(String(result), /task.cells is an Int32Array, which cannot share its memory with another process$/);
     }),
 
   'if a worker process cannot be started, the error says why': () =>
