@@ -14,6 +14,7 @@ import {
   markAborted,
   type RunningLease,
   runningLeases,
+  tagOf,
 } from '../../wire/shared-lease-state.js';
 import { createSharedBuffer, ThreadMemory } from '../../wire/shared-memory.js';
 import { RevocableTasks } from '../../wire/task-claims.js';
@@ -169,7 +170,7 @@ class InlineLink implements Link {
   private post(message: UpFrame | Packed, transfer: TransferList | undefined): void {
     for (const frame of this.framesOf(detach(message, transfer))) {
       const { crash, times, ms } = this.up.next();
-      if (crash) return this.crash();
+      if (crash) return this.crash(frame);
       for (const each of copies(frame, times)) this.up.deliverLater(() => this.receive(each), ms);
     }
   }
@@ -190,10 +191,13 @@ class InlineLink implements Link {
     this.events.frame(frame);
   }
 
-  private crash(): void {
+  private crash(lost?: UpFrame): void {
     if (this.dead) return;
     this.failure ??= { reason: 'crashed (injected fault)', cause: undefined };
     this.die();
+    // A task whose answer goes down alone has lost an attempt, although it has left the lease block.
+    if (lost?.type === 'outcomes' && lost.values.length === 1)
+      this.runningAtEnd = this.runningAtEnd?.concat({ tag: tagOf(lost.leases as LeaseId), since: 0 });
   }
 
   private refuse(): void {
