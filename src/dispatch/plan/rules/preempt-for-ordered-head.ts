@@ -1,4 +1,6 @@
 import type { Task } from '../../../contract/task.js';
+import { taskError } from '../../task-errors.js';
+import { failForGood, recordFailure } from '../events/fail-attempt.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
@@ -16,7 +18,7 @@ import { distributeLeftoverCredit } from './result-credit.js';
 /**
  * Makes room in a worker for the head of an ordered feed; without a slot, the tasks that wait for the head would wait
  * forever. If the head has no slot, and a task that waits behind a head holds one, that task is preempted. Its results,
- * none of which has reached the consumer, are discarded, and it runs again later.
+ * none of which has reached the consumer, are discarded, and it runs again later, or fails if it has moved something.
  *
  * Call this for heads that are `in hand` before tasks are handed out, so that the preempted task can take any free
  * slot, and for `queued` heads afterwards.
@@ -126,15 +128,20 @@ export function preemptTask(state: PlanState, task: Task, commands: Command[]): 
   markFeedChanged(state, feed);
   markWorkerChanged(state, worker);
   const abandoned = abandonLeases(worker, [several.lease], { at: state.now, graceMs: state.grace });
-  settleCharge(state, feed, 1, undefined);
-  releaseResultCredit(feed, task);
+  const failure = task.moved && { error: taskError(task, new Error(MOVED)), workerId: worker.id };
+  const last = failure && recordFailure(state, feed, task, { ...failure, ranMs: state.now - task.leasedAt });
+  if (!last) {
+    settleCharge(state, feed, 1, undefined);
+    releaseResultCredit(feed, task);
+  }
   feed.unconsumed -= several.received;
   several.delivered -= several.received;
   commands.push({ type: 'abort', worker: worker.id, leases: abandoned.leases, reason: PREEMPTED });
   commands.push({ type: 'discard', feed: feed.id, task, count: several.received });
   lockKeys(state, worker, abandoned);
   const held = feed.lockedKeys.get(task);
-  if (held) {
+  if (last) failForGood(feed, task, last, commands);
+  else if (held) {
     // A task with a key does not run again before its worker has given it up.
     held.isDue = true;
     feed.waitingRetry.add(task);
@@ -143,3 +150,4 @@ export function preemptTask(state: PlanState, task: Task, commands: Command[]): 
 }
 
 const PREEMPTED = new Error('the task makes way for the one whose turn it is, and is run again');
+const MOVED = 'it had to make way for another task, and cannot run again because of what it transferred';
