@@ -50,7 +50,7 @@ export class AnswerReader {
     // With another count, a message is on its way.
     if (state !== outboxState(this.messages, length) || length <= (this.ahead?.position ?? 0)) return [];
     const bytes = shared.copyOutbox(length);
-    // The worker writes over these bytes only after it has raised the count, as in a seqlock.
+    // The worker writes over these bytes only after it has raised the count, as in a sequence lock.
     if (shared.load(OUTBOX_STATE) >> 16 !== state >> 16) return [];
     this.ahead = this.readerOf(bytes);
     return this.readFrames(this.ahead);
