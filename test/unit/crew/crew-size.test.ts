@@ -271,7 +271,8 @@ describe('an elastic crew that shrinks', () => {
     crewing.link(1).answers(1);
     crewing.link(2).ready();
     expect(crewing.link(1).heard).toEqual(['tasks', 'stop']);
-    expect(waits).toEqual([50]);
+    // The first is the look for answers.
+    expect(waits).toEqual([10, 50]);
     expect(crewing.clock.actions).toHaveLength(0);
   });
 

@@ -22,9 +22,9 @@ describe('the states of a crew', () => {
     crewing.said();
     crewing.give(1, 3);
     expect(crewing.said()).toEqual(['1 is busy']);
-    crewing.link(1).answers(2, { idle: true });
+    crewing.link(1).answers(2);
     expect(crewing.said()).toEqual(['frame 1 outcomes']);
-    crewing.link(1).answers(1, { idle: false });
+    crewing.link(1).answers(1);
     expect(crewing.said()).toEqual(['frame 1 outcomes', '1 is idle']);
   });
 

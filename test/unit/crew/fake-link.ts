@@ -10,6 +10,7 @@ export class FakeLink implements Link {
   readonly id: number;
   readonly sent: DownFrame[] = [];
   terminations = 0;
+  collections = 0;
   /** The count of each request to give back tasks. `gives` is the answer. */
   readonly asked: number[] = [];
   gives: LeaseId[] | undefined;
@@ -39,6 +40,10 @@ export class FakeLink implements Link {
     this.terminations++;
   }
 
+  collect(): void {
+    this.collections++;
+  }
+
   keepProcessAlive(keeps: boolean): void {
     this.held = keeps;
   }
@@ -60,7 +65,7 @@ export class FakeLink implements Link {
     this.events.frame({ type: 'returned', leases });
   }
 
-  answers(count: number, { memory, idle = true }: { memory?: MemoryUse; idle?: boolean } = {}): void {
+  answers(count: number, { memory }: { memory?: MemoryUse } = {}): void {
     this.events.frame({
       type: 'outcomes',
       leases: 0,
@@ -70,7 +75,6 @@ export class FakeLink implements Link {
       ranMs: count,
       times: undefined,
       memory,
-      idle,
     });
   }
 

@@ -160,7 +160,15 @@ describe('a share', () => {
     planning.open(1, { window: 0 });
     planning.ready(1);
     const call = (moves: boolean): string[] =>
-      leases(planning.apply({ type: 'pulled', feed: 1, values: ['call'], moves, at: 0 }));
+      leases(
+        planning.apply({
+          type: 'pulled',
+          feed: 1,
+          values: ['call'],
+          transfer: moves ? [new ArrayBuffer(2 ** 17)] : undefined,
+          at: 0,
+        }),
+      );
     expect(call(false)).toEqual(['1: call']);
     planning.answered(1, { first: 0, ranMs: 3 });
     expect(call(false)).toEqual(['1: call']);

@@ -41,7 +41,6 @@ function setUp() {
     {
       source: { request: () => undefined, close: () => log.push('close'), dropped: 0 },
       timed: false,
-      transferTask: undefined,
       marks: (values) =>
         values.map((value): KeyAndPriority => {
           asked.push(value);
@@ -71,7 +70,6 @@ function setUp() {
       ranMs: 1,
       times: undefined,
       memory: undefined,
-      idle: true,
     });
   return { dispatcher, sent, log, asked, answer };
 }

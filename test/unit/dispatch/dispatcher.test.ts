@@ -63,7 +63,6 @@ class Desk {
       {
         source: { request: (count) => log.push(`request ${count}`), close: () => log.push('close'), dropped: 0 },
         timed: false,
-        transferTask: undefined,
         marks: undefined,
         deliver: (_worker, _tasks, values) => {
           log.push(`deliver ${values.join(' ')}`);
@@ -102,7 +101,6 @@ class Desk {
       ranMs: 10,
       times: undefined,
       memory: undefined,
-      idle: true,
       ...more,
     };
     this.dispatcher.answered(1, frame);
@@ -187,28 +185,29 @@ describe('a dispatcher', () => {
     expect(failed?.[1].cause).toBeInstanceOf(RangeError);
   });
 
-  test('fails only the task that cannot be cloned, and sends its neighbours', () => {
-    const desk = new Desk({ batch: 3 });
-    desk.stubborn.add('b');
+  test('fails a task that cannot be cloned at once, if it would not have waited, and sends its neighbour', () => {
+    const desk = new Desk({ batch: 2 });
+    desk.stubborn.add('a');
     desk.open();
-    desk.pull('a', 'b', 'c');
-    expect(desk.batches.flat()).toEqual(['a', 'c']);
-    expect(desk.log).toContain('fail b: task 1 failed: Error: will not be cloned');
-    desk.end();
-    desk.answer(0, ['A', 'C'], { leases: [0, 2] });
-    expect(desk.log.slice(-2)).toEqual(['deliver A C', 'over']);
+    desk.pull('a', 'b');
+    expect(desk.batches).toEqual([['b']]);
+    expect(desk.log).toContain('fail a: task 0 failed: Error: will not be cloned');
   });
 
-  test('fails a task whose transfer list cannot be made', () => {
-    const desk = new Desk();
-    desk.open({
-      transferTask: () => {
-        throw new Error('no list');
-      },
-    });
-    desk.pull('a');
-    expect(desk.log).toContain('fail a: task 0 failed: Error: no list');
-    expect(desk.batches).toEqual([]);
+  test('fails only the task that cannot be cloned, in its turn and without a retry', () => {
+    const desk = new Desk({ batch: 3 });
+    desk.stubborn.add('b');
+    desk.open({ retryAfter: () => 0 });
+    desk.pull('a', 'b', 'c');
+    desk.end();
+    expect(desk.batches).toEqual([['a'], [undefined], ['c']]);
+    desk.answer(0, ['A', (desk.sent[1] as TasksFrame).refusal, 'C'], { failed: [1] });
+    expect(desk.log.slice(1)).toEqual([
+      'deliver A',
+      'fail b: task 1 failed: Error: will not be cloned',
+      'deliver C',
+      'over',
+    ]);
   });
 
   test('keeps one event after another: what arises meanwhile waits for its turn', () => {

@@ -160,7 +160,6 @@ function run(rate: Rate, runsMs: readonly number[], workers: number, concurrency
     {
       source: { request: () => undefined, close: () => undefined, dropped: 0 },
       timed: false,
-      transferTask: undefined,
       marks: undefined,
       retryAfter: () => undefined,
       fatal: () => undefined,

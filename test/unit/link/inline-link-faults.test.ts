@@ -16,7 +16,7 @@ describe('a frame that is lost', () => {
     link.send(tasks(0, 'a'));
     link.send(tasks(1, 'b'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 1 idle']);
+    expect(heard).toEqual(['ready', 'outcomes 1']);
   });
 
   test('on its way from the worker is not heard, and the next one is', async () => {
@@ -26,7 +26,7 @@ describe('a frame that is lost', () => {
     await settled();
     link.send(tasks(1, 'b'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 1 idle']);
+    expect(heard).toEqual(['ready', 'outcomes 1']);
   });
 
   test('although it was its last word leaves a worker that went away unasked', async () => {
@@ -47,8 +47,8 @@ describe('a frame that is lost', () => {
       link.send(tasks(1, 'b'));
     }
     await settled();
-    expect(first.heard.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0 idle', 'outcomes 1 idle']);
-    expect(second.heard.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0 idle']);
+    expect(first.heard.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0', 'outcomes 1']);
+    expect(second.heard.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0']);
   });
 });
 
@@ -88,7 +88,7 @@ describe('a frame that is doubled', () => {
     await settled();
     link.send(tasks(0, 'a'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 0 idle', 'outcomes 0 idle']);
+    expect(heard).toEqual(['ready', 'outcomes 0', 'outcomes 0']);
   });
 
   test('arrives once if it holds what can only move', async () => {
@@ -98,7 +98,7 @@ describe('a frame that is doubled', () => {
     link.send(tasks(0, port2), [port2]);
     await settled();
     port1.close();
-    expect(heard).toEqual(['ready', 'outcomes 0 idle']);
+    expect(heard).toEqual(['ready', 'outcomes 0']);
   });
 });
 
@@ -143,7 +143,7 @@ describe('a crash', () => {
     watched.link.send(tasks(0, 'a'));
     watched.link.send(tasks(1, 'b', 'c'));
     await watched.over;
-    expect(watched.heard).toEqual(['ready', 'outcomes 0 idle', CRASHED]);
+    expect(watched.heard).toEqual(['ready', 'outcomes 0', CRASHED]);
     expect([watched.running, seen]).toEqual([[], ['a', 'b', 'c']]);
   });
 
@@ -208,11 +208,11 @@ describe('a frame that is late, in virtual time,', () => {
     });
     expect(heard).toEqual([
       '0 ready',
-      '5 outcomes 0 idle',
-      '35 outcomes 1 idle',
-      '35 outcomes 2 idle',
-      '35 outcomes 3 idle',
-      '40 outcomes 4 idle',
+      '5 outcomes 0',
+      '35 outcomes 1',
+      '35 outcomes 2',
+      '35 outcomes 3',
+      '40 outcomes 4',
     ]);
   });
 
@@ -239,7 +239,7 @@ describe('a frame that is late, in virtual time,', () => {
       at(4, () => watched.link.send(tasks(0, 'a')));
       return watched;
     });
-    expect(heard).toEqual(['10 ready', '34 outcomes 0 idle']);
+    expect(heard).toEqual(['10 ready', '34 outcomes 0']);
   });
 
   test('holds back the news of a crash as well, but not an end by force', () => {
@@ -255,7 +255,7 @@ describe('a frame that is late, in virtual time,', () => {
       at(2, () => void ended.link.terminate());
       return { crashing, ended };
     });
-    expect(crashing.heard).toEqual(['0 ready', '31 outcomes 0 idle', `31 ${CRASHED}`]);
+    expect(crashing.heard).toEqual(['0 ready', '31 outcomes 0', `31 ${CRASHED}`]);
     expect(ended.heard).toEqual(['0 ready', '2 exited']);
   });
 

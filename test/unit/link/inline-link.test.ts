@@ -15,7 +15,7 @@ describe('an inline worker', () => {
     await settled();
     link.send(stop);
     await over;
-    expect(heard).toEqual(['ready', 'outcomes 0 idle', 'stopped', 'exited']);
+    expect(heard).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
   });
 
   test('says what it is running, and since when, by the clock of the pool', async () => {
@@ -46,7 +46,7 @@ describe('an inline worker', () => {
     expect(() => link.send(tasks(0, () => 1))).toThrow();
     link.send(tasks(0, 'a'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 0 idle']);
+    expect(heard).toEqual(['ready', 'outcomes 0']);
   });
 
   test('tells nobody how much heap it uses: it has none of its own', async () => {
@@ -118,7 +118,7 @@ describe('broadcasts to an inline worker', () => {
     link.send(tasks(0, 'a'));
     link.send(broadcast('1'));
     await over;
-    expect(heard).toEqual(['ready', 'outcomes 0 idle', 'lost: failed in onBroadcast']);
+    expect(heard).toEqual(['ready', 'outcomes 0', 'lost: failed in onBroadcast']);
     expect(losses).toEqual([
       {
         reason: 'failed in onBroadcast',

@@ -29,28 +29,7 @@ describe('an inline worker whose runtime is not loaded yet', () => {
     expect(heard).toEqual([]);
     await over;
     expect(seen).toEqual(['setup', 'all', 'a']);
-    expect(heard).toEqual(['ready', 'outcomes 0 idle', 'stopped', 'exited']);
-  });
-
-  test('gets a copy of what it was sent, and what moves is moved at once', async () => {
-    const seen: unknown[] = [];
-    const { link, over } = watch((task) => seen.push(task), { links });
-    const bytes = new Uint8Array([1, 2, 3]);
-    const task = { bytes, text: 'before' };
-    link.send(tasks(0, task), [bytes.buffer]);
-    expect(bytes.byteLength).toBe(0);
-    task.text = 'after';
-    link.send(stop);
-    await over;
-    expect(seen).toEqual([{ bytes: new Uint8Array([1, 2, 3]), text: 'before' }]);
-  });
-
-  test('refuses what cannot be cloned, and has got nothing', async () => {
-    const { link, heard, over } = watch(echo, { links });
-    expect(() => link.send(tasks(0, () => 1))).toThrow(/could not be cloned/);
-    link.send(stop);
-    await over;
-    expect(heard).toEqual(['ready', 'stopped', 'exited']);
+    expect(heard).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
   });
 
   test('begins nothing once it was terminated', async () => {

@@ -3,7 +3,9 @@ import { describe, expect, it, vi } from 'vitest';
 import type { SchedulerThread } from '../../../src/link/scheduler-link.js';
 import { schedulerThread } from '../../../src/link/thread/scheduler-thread.js';
 import type { ThreadEvents } from '../../../src/runtime/platform-types.js';
+import { unpack } from '../../../src/wire/pack-values.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/wire/scheduler-frames.js';
+import type { Packed } from '../../../src/wire/value-format.js';
 
 /** The thread of the current test. It does nothing by itself. */
 const fake = vi.hoisted(() => ({ current: undefined as FakeThread | undefined }));
@@ -89,7 +91,7 @@ describe('the thread of a scheduler', () => {
   it('is given its data, and asked through its port', async () => {
     const { thread, handle } = await connected();
     handle.request(3);
-    expect(thread.data).toBe('data');
+    expect(unpack(thread.data as Packed)).toBe('data');
     expect(thread.posted).toEqual([{ type: 'request', count: 3 }]);
   });
 

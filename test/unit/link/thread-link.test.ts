@@ -6,10 +6,12 @@ import { NodeLingeringThreads } from '../../../src/runtime/node/lingering-thread
 import type { ThreadEvents } from '../../../src/runtime/platform-types.js';
 import { encodeError } from '../../../src/wire/decode-registered-error.js';
 import type { WorkerInit } from '../../../src/wire/handshake.js';
-import type { BatchClaims } from '../../../src/wire/shared-batch-claims.js';
+import { unpack } from '../../../src/wire/pack-values.js';
 import { type LeaseBlock, tagOf } from '../../../src/wire/shared-lease-state.js';
+import { ThreadMemory } from '../../../src/wire/shared-memory.js';
+import { TaskClaims } from '../../../src/wire/task-claims.js';
+import type { Packed } from '../../../src/wire/value-format.js';
 import type { DownFrame, UpFrame } from '../../../src/wire/worker-frames.js';
-import { claimTasks } from '../../../src/worker/claim-tasks.js';
 import { isAborted, markBegun } from '../../../src/worker/lease-state-writer.js';
 import { tasks } from '../worker/manual-solver-runtime.js';
 
@@ -133,7 +135,8 @@ async function ready(concurrency = 1, thread = new FakeThread()) {
 describe('the start of a thread', () => {
   it('tells the worker where the clock of the pool began, and whether its heap is wanted', async () => {
     const { fake } = await connected();
-    expect(fake.welcome).toMatchObject({ workerId: 7, setupData: 'data', clockOrigin: 1234, reportsMemory: true });
+    expect(fake.welcome).toMatchObject({ workerId: 7, clockOrigin: 1234, reportsMemory: true });
+    expect(unpack(fake.welcome?.setupData as Packed)).toBe('data');
   });
 
   it('is a loss after startTimeout', async () => {
@@ -210,10 +213,10 @@ describe('a thread that ends', () => {
   ])('begins no more tasks of its batch once it %s', async (_, end) => {
     const { fake, link } = await ready();
     link.send(batch);
-    const claims = fake.welcome?.claims as BatchClaims;
-    expect(claimTasks(claims, 0, 1)).toBe(1);
+    const claims = new TaskClaims(new ThreadMemory(fake.welcome?.shared as SharedArrayBuffer));
+    expect(claims.claim(0)).toBe(true);
     end(fake, link);
-    expect(claimTasks(claims, 0, 1)).toBe(0);
+    expect(claims.claim(1)).toBe(false);
   });
 
   it('is known to have run what it named last, where no memory is shared', async () => {

@@ -14,7 +14,7 @@ interface Given extends Partial<InlineLinkConfig> {
 /** An inline worker and everything that its link reports. */
 export interface Watched {
   readonly link: Link;
-  /** `ready`, `busy`, `outcomes 0 idle`, `lost: reason`, `exited` …, each with the time if `clock` is given. */
+  /** `ready`, `busy`, `outcomes 0`, `lost: reason`, `exited` …, each with the time if `clock` is given. */
   readonly heard: string[];
   readonly frames: UpFrame[];
   readonly losses: Loss[];
@@ -41,7 +41,7 @@ export function watch(
   const link = links({ module, concurrency: 1, setupData: undefined, ...config })(worker, {
     frame: (frame) => {
       frames.push(frame);
-      hear(frame.type === 'outcomes' ? `outcomes ${frame.leases}${frame.idle ? ' idle' : ''}` : frame.type);
+      hear(frame.type === 'outcomes' ? `outcomes ${frame.leases}` : frame.type);
     },
     lost: (loss) => {
       losses.push(loss);

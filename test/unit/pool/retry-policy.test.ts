@@ -12,6 +12,7 @@ const task = (attempts: number, losses = 0): Task => ({
   key: NO_KEY,
   priority: 0,
   timeout: undefined,
+  moved: undefined,
   queuedAt: 0,
   leasedAt: 0,
   worker: -1,

@@ -11,6 +11,7 @@ export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task 
   key: NO_KEY,
   priority: 0,
   timeout: undefined,
+  moved: undefined,
   queuedAt: 0,
   leasedAt: 0,
   worker: -1,

@@ -5,6 +5,7 @@ import { MessageChannel, type MessagePort, type TransferListItem } from 'node:wo
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { moved, spawnControl } from '../../../src/runtime/threads-js/spawn-control.js';
 import type { Control } from '../../../src/wire/handshake.js';
+import { pack } from '../../../src/wire/pack-values.js';
 
 let channel: MessageChannel;
 
@@ -83,7 +84,7 @@ it('refuses a second control module, and keeps the first', async () => {
   const first = vi.fn();
   const exposeAnother = await expose({ schedule: first });
   expect(() => exposeAnother({ schedule: () => undefined })).toThrow('more than once');
-  await (await control).schedule(1, 2, false);
+  await (await control).schedule(1, pack(2), false);
   expect(first).toHaveBeenCalledOnce();
 });
 
@@ -94,8 +95,8 @@ it('ignores the messages of users, even those that look like its own', async () 
   for (const data of [undefined, null, 0, 'init', { rearguard: undefined }]) channel.port2.postMessage(data);
   await expose({ schedule: work });
   for (const type of ['run', 'cancel']) channel.port1.postMessage({ type, uid: 1, method: 'schedule', args: [1] });
-  await (await control).schedule('port', 'data', true);
-  expect(work.mock.calls).toEqual([['port', 'data', true]]);
+  await (await control).schedule('port', pack('data'), true);
+  expect(work.mock.calls).toEqual([['port', pack('data'), true]]);
 });
 
 it('starts no timer and leaves no listener in the process, whether or not the thread answers', async () => {

@@ -2,6 +2,7 @@ import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { gzipSync } from 'node:zlib';
 import { afterEach, expect, it, vi } from 'vitest';
 import { postWithTransfer, type TransferPort } from '../../../src/runtime/post-with-transfer.js';
+import { toMove } from '../../../src/wire/pack-values.js';
 
 /** The types of Node do not have it. */
 const { WebAssembly: wasm } = globalThis as unknown as {
@@ -17,7 +18,7 @@ afterEach(() => {
 const warnings: string[] = [];
 const warnOnce = (code: string, message: () => string): void => void warnings.push(`${code}: ${message()}`);
 
-function send(values: unknown[], transfer: object[]): unknown[] {
+function send(values: unknown[], transfer: readonly object[] | undefined): unknown[] {
   warnings.length = 0;
   postWithTransfer(port1 as unknown as TransferPort, { type: 'tasks', values }, transfer, warnOnce);
   return receiveMessageOnPort(port2)?.message.values;
@@ -42,7 +43,7 @@ it.each([
   expect([...value.other]).toEqual([1, 2]);
   expect(other.byteLength).toBe(0);
   if (bytes.byteLength > 0)
-    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: value\.bytes is copied/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of \d+ bytes is copied/)]);
 });
 
 /** A port that refuses to move `fixed`, as newer versions of Node do with small Buffers. */
@@ -64,7 +65,7 @@ function refusing(fixed: ArrayBuffer): TransferPort {
   };
 }
 
-it('copies a buffer that the runtime refuses to move, and warns with its path', () => {
+it('copies a buffer that the runtime refuses to move, and warns with its size', () => {
   warnings.length = 0;
   const fixed = new Uint8Array([3]);
   const other = new Uint8Array([1, 2]);
@@ -72,7 +73,7 @@ it('copies a buffer that the runtime refuses to move, and warns with its path', 
   postWithTransfer(refusing(fixed.buffer), [0, values], [other.buffer, fixed.buffer], warnOnce);
   expect(receiveMessageOnPort(port2)?.message).toEqual([0, [{ list: [new Uint8Array([1, 2]), { fixed }] }]]);
   expect([other.byteLength, fixed.byteLength]).toEqual([0, 1]);
-  expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: value\.list\[1\]\.fixed is copied/)]);
+  expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of 1 bytes is copied/)]);
 });
 
 it('refuses what cannot be cloned, and keeps the buffers', () => {
@@ -95,7 +96,7 @@ it('says what to give instead of a view', () => {
 
 it('shares memory that is shared', () => {
   const shared = new Uint8Array(new SharedArrayBuffer(1));
-  const [received] = send([shared], [shared.buffer]) as [Uint8Array];
+  const [received] = send([shared], toMove([shared.buffer])) as [Uint8Array];
   shared[0] = 7;
   expect(received[0]).toBe(7);
 });

@@ -1,6 +1,7 @@
 import type { MakeTasks } from '../../../src/contract/thread-scheduler.js';
 import { decodeError } from '../../../src/wire/decode-registered-error.js';
-import type { SchedulerUpFrame } from '../../../src/wire/scheduler-frames.js';
+import { detach } from '../../../src/wire/pack-values.js';
+import { readSchedulerFrame, type SchedulerUpFrame } from '../../../src/wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../../../src/worker/scheduler/scheduler-runtime.js';
 
 /** A scheduler's thread whose clock and event loop the test controls. */
@@ -15,8 +16,7 @@ export class SchedulerByHand {
 
   constructor(tasks: MakeTasks<unknown, never>, data?: unknown) {
     this.runtime = new SchedulerRuntime(tasks, data, {
-      post: (frame, transfer = []) =>
-        void this.said.push(inShort(structuredClone(frame, { transfer: [...transfer] as never }))),
+      post: (message, transfer) => void this.said.push(inShort(readSchedulerFrame(detach(message, transfer)))),
       checkClones: true,
       now: () => this.now,
       later: (work) => void this.turns.push(work),

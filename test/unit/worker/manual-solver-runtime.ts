@@ -1,7 +1,10 @@
 import type { Solve, SolverHooks } from '../../../src/contract/solver.js';
+import { AnswerReader } from '../../../src/wire/answer-codec.js';
 import type { WorkerInit } from '../../../src/wire/handshake.js';
 import { createLeaseBlock } from '../../../src/wire/shared-lease-state.js';
+import { isPacked } from '../../../src/wire/value-format.js';
 import type { DownFrame, MemoryUse, OutcomesFrame, TasksFrame, UpFrame } from '../../../src/wire/worker-frames.js';
+import type { MicrotaskGate } from '../../../src/worker/microtask-gate.js';
 import { SolverRuntime } from '../../../src/worker/solver-runtime.js';
 
 interface Given {
@@ -9,6 +12,7 @@ interface Given {
   readonly concurrency?: number;
   readonly welcome?: Partial<WorkerInit>;
   readonly clockOrigin?: number;
+  readonly gate?: MicrotaskGate;
   memory?(): MemoryUse | undefined;
 }
 
@@ -21,6 +25,7 @@ export class WorkerByHand {
   /** Objects that were transferred with the frames. */
   readonly moved: object[] = [];
   readonly block: ReturnType<typeof createLeaseBlock>;
+  readonly reader: AnswerReader = new AnswerReader();
   private readonly turns: (() => void)[] = [];
   private readonly runtime: SolverRuntime;
 
@@ -34,17 +39,19 @@ export class WorkerByHand {
         concurrency,
         setupData: undefined,
         block: this.block,
-        claims: undefined,
+        shared: undefined,
         clockOrigin: 0,
         reportsMemory: false,
         checkClones: true,
         ...welcome,
       },
       {
-        post: (frame, transfer = []) => {
-          this.said.push(structuredClone(frame));
+        post: (message, transfer = []) => {
+          const copy = structuredClone(message);
+          this.said.push(...(isPacked(copy) ? this.reader.receive(copy) : [copy]));
           this.moved.push(...transfer);
         },
+        gate: given.gate,
         clockOrigin,
         now: () => this.now,
         memory,
@@ -89,13 +96,12 @@ export class WorkerByHand {
   }
 }
 
-function answers({ leases, values, failed, ended, idle }: OutcomesFrame): string[] {
-  const each = values.map((value, i) => {
+function answers({ leases, values, failed, ended }: OutcomesFrame): string[] {
+  return values.map((value, i) => {
     const lease = typeof leases === 'number' ? leases + i : leases[i];
     if (ended?.includes(i)) return `${lease}.`;
     return failed?.includes(i) ? `${lease}!` : `${lease}=${value}`;
   });
-  return idle ? [...each, 'idle'] : each;
 }
 
 export const tasks = (first: number, ...values: unknown[]): TasksFrame => ({

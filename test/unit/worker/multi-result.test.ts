@@ -72,7 +72,7 @@ describe('what gives several results', () => {
     const worker = new WorkerByHand(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
-    expect(said(worker).join()).toMatch(/^(0\+0:0 1 2|0\+0:0,0\+1:1,0\+2:2|0\+0:0 1,0\+2:2|0\+0:0,0\+1:1 2),0\.,idle$/);
+    expect(said(worker).join()).toMatch(/^(0\+0:0 1 2|0\+0:0,0\+1:1,0\+2:2|0\+0:0 1,0\+2:2|0\+0:0,0\+1:1 2),0\.$/);
   });
 
   it.each<[string, unknown]>([
@@ -87,7 +87,7 @@ describe('what gives several results', () => {
   ])('is not %s: that is one result', async (_, result) => {
     const worker = new WorkerByHand(() => result).start();
     worker.receive(task(0, 'a'));
-    expect(worker.outcomes[0]).toMatchObject({ values: [result], idle: true });
+    expect(worker.outcomes[0]).toMatchObject({ values: [result] });
     expect(worker.outcomes[0]?.ended).toBeUndefined();
   });
 
@@ -95,7 +95,7 @@ describe('what gives several results', () => {
     const worker = new WorkerByHand((what: string) => (what === 'a' ? new Log().numbers(0) : EMPTY)).start();
     worker.receive(task(0, 'a'), task(1, 'b'));
     await play(worker);
-    expect(said(worker)).toEqual(['0.', 'idle', '1.', 'idle']);
+    expect(said(worker)).toEqual(['0.', '1.']);
   });
 
   it.each([selection, asyncSelection])('is closed through its iterator, not its own methods: %#', async (make) => {
@@ -103,7 +103,7 @@ describe('what gives several results', () => {
     const worker = new WorkerByHand(() => result).start();
     worker.receive(task(0, 'a', 0));
     await play(worker);
-    expect([said(worker), result.isReturned]).toEqual([['0!', 'idle'], false]);
+    expect([said(worker), result.isReturned]).toEqual([['0!'], false]);
   });
 
   it('is refused, closed and not begun where one result is wanted', async () => {
@@ -111,7 +111,7 @@ describe('what gives several results', () => {
     const worker = new WorkerByHand(() => log.numbers()).start();
     worker.receive(task(0, 'a', 0));
     await play(worker);
-    expect(said(worker)).toEqual(['0!', 'idle']);
+    expect(said(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
       'the solver returned a Generator, which gives several results, and run() and outcomes() take one a task: use solve() or iterate(), or return what is in it. A stream with id and no journal takes one as well',
     );
@@ -136,7 +136,7 @@ describe('a stream', () => {
     const worker = new WorkerByHand(() => stream).start();
     worker.receive(task(0, 'a', credit));
     await play(worker);
-    expect(said(worker)).toEqual(['0!', 'idle']);
+    expect(said(worker)).toEqual(['0!']);
     expect(failure(worker).message).toContain(`the solver returned ${words}`);
     await closed;
   });
@@ -148,11 +148,11 @@ describe('a stream', () => {
   ])('%s gives its chunks', async (_, make) => {
     const worker = new WorkerByHand(() => make()).start();
     worker.receive(task(0, 'a', 9));
-    while (!said(worker).includes('idle')) {
+    while (!said(worker).includes('0.')) {
       await new Promise((resolve) => setImmediate(resolve));
       await play(worker);
     }
-    expect(said(worker).filter((word) => !word.startsWith('0+'))).toEqual(['0.', 'idle']);
+    expect(said(worker).filter((word) => !word.startsWith('0+'))).toEqual(['0.']);
     expect(said(worker).join().match(/[ab]/g)).toEqual(['a', 'b']);
   });
 });
@@ -178,7 +178,7 @@ describe('credit', () => {
     worker.receive(credit(0, 5), credit(0, 3), credit(0, 5));
     await play(worker);
     expect(log.lines).toEqual(['0', '1', '2', '3', '4']);
-    expect(worker.words).not.toContain('idle');
+    expect(worker.words).not.toContain('0.');
   });
 
   it('keeps what an Observable is ahead of it, and sends the rest before the end', async () => {
@@ -188,7 +188,7 @@ describe('credit', () => {
     expect(said(worker)).toEqual(['0+0:0 1']);
     worker.receive(credit(0, 9));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3 4', '0.', 'idle']);
+    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3 4', '0.']);
   });
 
   it('fails the attempt of an Observable that is too far ahead, and stops it', async () => {
@@ -200,7 +200,7 @@ describe('credit', () => {
     worker.receive(task(0, 'a', 16));
     await play(worker);
     expect(emitted).toBe(65_536 + 16 + 1);
-    expect(said(worker)).toEqual([expect.stringMatching(/^0\+0:/), '0!', 'idle']);
+    expect(said(worker)).toEqual([expect.stringMatching(/^0\+0:/), '0!']);
     expect(failure(worker).message).toContain('65,536 results ahead');
   });
 
@@ -240,7 +240,7 @@ describe('credit', () => {
   it('skips the one result of a task that has given several before', async () => {
     const worker = new WorkerByHand((what) => what).start();
     worker.receive(task(0, 'a', 1, 3));
-    expect(said(worker)).toEqual(['0.', 'idle']);
+    expect(said(worker)).toEqual(['0.']);
   });
 
   it('stands its time still while it waits for it', async () => {
@@ -255,7 +255,7 @@ describe('credit', () => {
     worker.receive(credit(0, 3));
     expect(runningLeases(worker.block)).toEqual([]);
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0+1:1', '0.', 'idle']);
+    expect(said(worker)).toEqual(['0+0:0', '0+1:1', '0.']);
   });
 });
 
@@ -272,14 +272,14 @@ describe('turns', () => {
     worker.turn();
     expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3']);
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3', '0+4:4 5', '0.', 'idle']);
+    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3', '0+4:4 5', '0.']);
   });
 
   it('goes on with the next task after a task that ended by itself', async () => {
     const worker = new WorkerByHand((what: string) => (what === 'b' ? 'one' : new Log().later(1))).start();
     worker.receive({ ...tasks(0, 'a', 'b', 'c'), credit: 9 });
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0.', '2+0:0', '1=one', '2.', 'idle']);
+    expect(said(worker)).toEqual(['0+0:0', '0.', '1=one', '2+0:0', '2.']);
   });
 
   it('children come with the outcome', async () => {
@@ -322,7 +322,7 @@ describe('failure', () => {
     const worker = new WorkerByHand(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0!', 'idle']);
+    expect(said(worker)).toEqual(['0+0:0', '0!']);
     expect(failure(worker)).toMatchObject({ name: 'RangeError', message: 'no more' });
   });
 
@@ -350,7 +350,7 @@ describe('failure', () => {
     const worker = new WorkerByHand(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
-    expect(said(worker)).toEqual(['0!', 'idle']);
+    expect(said(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe('no');
   });
 
@@ -368,7 +368,7 @@ describe('failure', () => {
     }).start();
     worker.receive(task(0, 'a', 5));
     await play(worker);
-    expect(said(worker).filter((word) => word !== 'idle')).toEqual(['0+0:a1', '0!']);
+    expect(said(worker)).toEqual(['0+0:a1', '0!']);
     expect(close).toHaveBeenCalledOnce();
   });
 });
@@ -387,7 +387,7 @@ describe('giving up', () => {
     worker.receive(credit(0, 9));
     await play(worker);
     expect(log.lines).toEqual(['0', '1', 'closed']);
-    expect(said(worker)).toEqual([expect.any(String), '0!', 'idle'].slice(-3));
+    expect(said(worker)).toEqual([expect.any(String), '0!']);
     expect(failure(worker)).toBe('given up');
   });
 
@@ -403,7 +403,7 @@ describe('giving up', () => {
     worker.receive(abort(0));
     await play(worker);
     expect(log.lines).toEqual(['0', 'closed']);
-    expect(said(worker)).toEqual(['0+0:0', '0!', 'idle']);
+    expect(said(worker)).toEqual(['0+0:0', '0!']);
   });
 
   it('keeps the place until an async generator has let go', async () => {
@@ -422,7 +422,7 @@ describe('giving up', () => {
     expect(said(worker)).toEqual(['0+0:0']);
     release();
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0!', 'idle']);
+    expect(said(worker)).toEqual(['0+0:0', '0!']);
   });
 
   it('unsubscribes from an Observable once, and from what it was made of', async () => {
@@ -437,7 +437,7 @@ describe('giving up', () => {
     await play(worker);
     expect(closed).toHaveBeenCalledOnce();
     expect(source$.observed).toBe(false);
-    expect(said(worker)).toEqual(['0+0:1', '0!', 'idle']);
+    expect(said(worker)).toEqual(['0+0:1', '0!']);
   });
 
   it.each([
@@ -449,7 +449,7 @@ describe('giving up', () => {
     worker.receive(task(0, 'a'));
     worker.receive(stopNow);
     await play(worker);
-    expect(worker.words.slice(-3)).toEqual(['0!', 'idle', 'stopped']);
+    expect(worker.words.slice(-2)).toEqual(['0!', 'stopped']);
   });
 
   it('runs what an Observable does at its end', async () => {
@@ -461,24 +461,17 @@ describe('giving up', () => {
   });
 });
 
-it('moves what a result names', async () => {
+it('moves what a result names, if it is large', async () => {
+  const bytes = new Uint8Array(2 ** 17);
   const worker = new WorkerByHand(function* () {
-    const bytes = new Uint8Array(4);
-    yield 0;
+    yield transfer(0, [new ArrayBuffer(4)]);
     yield transfer(bytes, [bytes.buffer]);
     yield 2;
   }).start();
   worker.receive(task(0, 'a'));
   await play(worker);
-  expect(worker.said[1]).toEqual({
-    type: 'parts',
-    runs: [
-      [0, 0, [0]],
-      [0, 1, [new Uint8Array(4)]],
-      [0, 2, [2]],
-    ],
-  });
-  expect(worker.moved).toEqual([new ArrayBuffer(4)]);
+  expect(said(worker)).toEqual(['0+0:0', `0+1:${bytes}`, '0+2:2', '0.']);
+  expect(worker.moved.map((each) => each === bytes.buffer)).toEqual([true]);
 });
 
 /** Emits 0, 1 and 2, then completes. */

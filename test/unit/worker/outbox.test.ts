@@ -1,16 +1,68 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { OutcomesFrame, UpFrame } from '../../../src/wire/worker-frames.js';
+import { AnswerReader } from '../../../src/wire/answer-codec.js';
+import { decodeError } from '../../../src/wire/decode-error.js';
+import type { WorkerInit } from '../../../src/wire/handshake.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/wire/shared-memory.js';
+import type { Packed } from '../../../src/wire/value-format.js';
+import type { EncodedError, UpFrame } from '../../../src/wire/worker-frames.js';
 import { Outbox } from '../../../src/worker/outbox.js';
+import { runs } from '../../support/property-runs.js';
+
+/** An outbox, its reader, and the messages between them. */
+class Line {
+  now = 0;
+  readonly frames: UpFrame[] = [];
+  readonly underWay: Packed[] = [];
+  readonly shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
+  readonly outbox = new Outbox(
+    {} as WorkerInit,
+    { post: (message) => this.underWay.push(message as Packed), now: () => this.now, memory: () => undefined },
+    this.shared,
+  );
+  private readonly reader = new AnswerReader();
+
+  attempt(lease: number, timed = false) {
+    return { lease, timed, startedAt: this.now, children: undefined };
+  }
+
+  result(lease: number, value: unknown): void {
+    this.outbox.result(this.attempt(lease), value, true);
+  }
+
+  receive(count = Number.POSITIVE_INFINITY): void {
+    for (const message of this.underWay.splice(0, count)) this.frames.push(...this.reader.receive(message));
+  }
+
+  collect(isGone = false): void {
+    this.frames.push(...this.reader.collect(this.shared, isGone));
+  }
+
+  /** What was reported, as lease and value. */
+  get entries(): unknown[] {
+    return this.frames.flatMap((frame) => {
+      if (frame.type === 'parts') return frame.runs.flatMap(([lease, , values]) => values.map((each) => [lease, each]));
+      if (frame.type !== 'outcomes') return frame.type === 'progress' ? [[frame.lease, frame.value]] : [];
+      const { leases, values, failed } = frame;
+      return values.map((value, at) => [
+        typeof leases === 'number' ? leases + at : leases[at],
+        failed?.includes(at) ? decodeError(value as EncodedError) : value,
+      ]);
+    });
+  }
+}
 
 /** Returns the frame that an outbox sends after results with these run times. Only `timed` results report theirs. */
-function sent(...results: readonly [ranMs: number, timed: boolean][]): OutcomesFrame {
-  const frames: UpFrame[] = [];
-  const outbox = new Outbox((frame) => frames.push(frame));
+function sent(...results: readonly [ranMs: number, timed: boolean][]): UpFrame | undefined {
+  const line = new Line();
   for (const [lease, [ranMs, timed]] of results.entries()) {
-    outbox.result(lease, `result ${lease}`, ranMs, timed, undefined, undefined);
+    const task = line.attempt(lease, timed);
+    line.now += ranMs;
+    line.outbox.result(task, 'result', true);
   }
-  outbox.flush(true, undefined);
-  return frames[0] as OutcomesFrame;
+  line.outbox.flush();
+  line.receive();
+  return line.frames[0];
 }
 
 test('tells only how long all of them took where no time is wanted', () => {
@@ -22,7 +74,81 @@ test('has a time for each result once one is wanted, whatever the order of strea
   expect(sent([3, false], [5, false], [7, true], [1, false])).toMatchObject({ ranMs: 16, times: [4, 4, 7, 1] });
 });
 
-test('leaves no hole in the times: they are added up', () => {
-  const { times } = sent([3, true], [5, false], [7, false], [9, true]);
-  expect(times?.reduce((sum, each) => sum + each, 0)).toBe(24);
+test('counts the time of a long task that follows tiny ones, which are timed in groups', () => {
+  expect(sent([0, false], [0, false], [0, false], [9, false])).toMatchObject({ ranMs: 9 });
 });
+
+test('what waits is found at the second look, not at the first', () => {
+  const line = new Line();
+  line.result(0, 'a');
+  line.outbox.publish();
+  line.collect();
+  expect(line.entries).toEqual([]);
+  line.collect();
+  expect(line.entries).toEqual([[0, 'a']]);
+});
+
+test('nothing is collected that the worker writes over while it is copied', () => {
+  const line = new Line();
+  const { shared, outbox } = line;
+  line.result(0, 'a');
+  outbox.publish();
+  line.collect();
+  shared.copyOutbox = (length) => {
+    outbox.flush();
+    line.result(1, 'b');
+    return shared.outbox.slice(0, length);
+  };
+  line.collect();
+  line.receive();
+  expect(line.entries).toEqual([[0, 'a']]);
+});
+
+test('what outgrows the shared memory is sent at once', () => {
+  const line = new Line();
+  for (let lease = 0; lease < 7; lease++) line.result(lease, new Uint8Array(10_000));
+  expect(line.underWay).toHaveLength(1);
+});
+
+/** Records share their keys within a message. Only the shorter of the long texts can wait in the outbox. */
+const value = fc.oneof(
+  fc.integer(),
+  fc.integer().map((id) => ({ id })),
+  fc.constantFrom(16_000, 17_000).map((length) => 'x'.repeat(length)),
+);
+const kind = fc.constantFrom('result', 'result', 'result', 'failure', 'part', 'progress');
+const step = fc.oneof(
+  fc.record({ kind, value, gap: fc.constantFrom(1, 1, 1, 2) }),
+  fc.constantFrom('publish', 'publish', 'collect', 'collect', 'flush', 'receive'),
+);
+
+test.each(['goes on', 'dies'])(
+  'each entry is reported once and in order, however it is found, if the worker %s',
+  (end) => {
+    const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
+      const line = new Line();
+      const { outbox } = line;
+      const added: unknown[] = [];
+      let lease = 0;
+      for (const step of steps) {
+        if (step === 'collect') line.collect();
+        else if (step === 'receive') line.receive(1);
+        else if (typeof step === 'string') outbox[step]();
+        else {
+          lease += step.gap;
+          added.push([lease, step.value]);
+          if (step.kind === 'result') line.result(lease, step.value);
+          else if (step.kind === 'failure') outbox.failure(line.attempt(lease), step.value);
+          else if (step.kind === 'part') outbox.part(lease, 0, step.value);
+          else outbox.progress(lease, step.value);
+        }
+      }
+      if (end === 'dies') outbox.publish();
+      else outbox.flush();
+      line.receive();
+      line.collect(true);
+      expect(line.entries).toEqual(added);
+    });
+    fc.assert(property, runs(200));
+  },
+);

@@ -187,10 +187,10 @@ describe('the tasks of a scheduler', () => {
   });
 
   it('move where they were told to', () => {
-    const { buffer } = new Uint8Array(3);
+    const buffer = new ArrayBuffer(2 ** 17);
     const thread = new SchedulerByHand(() => [1, transfer({ buffer }, [buffer]), transfer(undefined, [])]);
     thread.request(3);
-    expect(thread.said[1]).toEqual([1, { buffer: new ArrayBuffer(3) }, undefined]);
+    expect(thread.said.slice(1).flat()).toMatchObject([1, { buffer: { byteLength: 2 ** 17 } }, undefined]);
     expect(buffer.byteLength).toBe(0);
   });
 

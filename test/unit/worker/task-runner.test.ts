@@ -1,12 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { TaskContext } from '../../../src/contract/solver.js';
-import {
-  type BatchClaims,
-  createBatchClaims,
-  RevocableBatches,
-  sendRevocable,
-} from '../../../src/wire/shared-batch-claims.js';
+import type { Solve, TaskContext } from '../../../src/contract/solver.js';
+import { encodeError } from '../../../src/wire/encode-error.js';
 import { markAborted, runningLeases, tagOf } from '../../../src/wire/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/wire/shared-memory.js';
+import { RevocableTasks } from '../../../src/wire/task-claims.js';
+import type { TasksFrame } from '../../../src/wire/worker-frames.js';
+import { MicrotaskGate } from '../../../src/worker/microtask-gate.js';
 import { abort, gate, settled, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
 
 describe('the lease block', () => {
@@ -43,7 +42,7 @@ describe('the lease block', () => {
     }).start();
     worker.receive(tasks(0, 'bad', 'good'));
     await settled();
-    expect(worker.words).toEqual(['ready', '0!', '1=good', 'idle']);
+    expect(worker.words).toEqual(['ready', '0!', '1=good']);
     expect(runningLeases(worker.block)).toEqual([]);
   });
 });
@@ -56,7 +55,7 @@ describe('context.aborted', () => {
       return `after ${rounds}`;
     }).start();
     worker.receive(tasks(0, 'loop'));
-    expect(worker.words).toEqual(['ready', '0=after 3', 'idle']);
+    expect(worker.words).toEqual(['ready', '0=after 3']);
   });
 
   test('stays false for the task after one that was called off, in the same place', () => {
@@ -86,7 +85,7 @@ describe('context.aborted', () => {
     worker.receive(abort(0));
     expect(contexts[0]).toMatchObject({ aborted: true, signal: { aborted: true, reason: 'given up' } });
     await settled();
-    expect(worker.words).toEqual(['ready', '0!', 'idle']);
+    expect(worker.words).toEqual(['ready', '0!']);
   });
 });
 
@@ -107,7 +106,7 @@ describe('a lease that was given up', () => {
     gates[0]?.open('done');
     await settled();
     expect(begun).toEqual([0]);
-    expect(worker.words.slice(1)).toEqual(['0=done', '1!', '2!', 'idle']);
+    expect(worker.words.slice(1)).toEqual(['0=done', '1!', '2!']);
   });
 
   test('after its end, or before anything was heard of it, leaves nothing behind', async () => {
@@ -144,7 +143,7 @@ describe('a lease that was given up', () => {
     gates[0]?.open('done');
     await settled();
     expect(begun).toEqual([0]);
-    expect(worker.words.slice(1)).toEqual(['0=done', '1!', '2!', 'idle', 'stopped']);
+    expect(worker.words.slice(1)).toEqual(['0=done', '1!', '2!', 'stopped']);
     expect(abortedIn(worker)).toBe(0);
   });
 });
@@ -171,14 +170,14 @@ describe('the heap', () => {
     expect(measured(false)).toEqual({ asked: 0, told: new Array(6).fill(undefined) });
   });
 
-  test('is told also when outcomes must be sent one by one', () => {
+  test('is told also when a result cannot be cloned', () => {
     const worker = new WorkerByHand((task: string) => (task === 'bad' ? () => undefined : task), {
       welcome: { reportsMemory: true },
       memory: () => ({ heapMb: 40 }),
     }).start();
     worker.receive(tasks(0, 'good', 'bad'));
-    expect(worker.words.slice(1)).toEqual(['0=good', '1!', 'idle']);
-    expect(worker.outcomes.map(({ memory }) => memory?.heapMb)).toEqual([40, 40]);
+    expect(worker.words.slice(1)).toEqual(['0=good', '1!']);
+    expect(worker.outcomes.map(({ memory }) => memory?.heapMb)).toEqual([40]);
   });
 });
 
@@ -188,34 +187,94 @@ function abortedIn(worker: WorkerByHand): number {
   return runtime.runner.aborted.size;
 }
 
-describe('what can be taken back', () => {
-  /** Revokes all tasks of the batch that have not begun, as the link does. */
-  const takeAll = (offers: RevocableBatches): number[] => offers.revokeUnstarted(100);
+/** A worker that shares memory with the test, which stands for its link. */
+function sharing(solve: Solve<never, unknown>) {
+  const shared = createSharedBuffer() as SharedArrayBuffer;
+  const memory = new ThreadMemory(shared);
+  const revocable = new RevocableTasks(memory);
+  const worker = new WorkerByHand(solve, { welcome: { shared } }).start();
+  const send = (...frames: TasksFrame[]): void => {
+    for (const { first, values, isMoved } of frames) if (!isMoved) revocable.add(first, values.length);
+    worker.receive(...frames);
+  };
+  return { worker, revocable, send, collect: () => worker.reader.collect(memory, true) };
+}
 
+describe('what can be taken back', () => {
   test('is all that waits behind a task that waits, however short the stretches of those before were', async () => {
-    const cells = createBatchClaims() as BatchClaims;
-    const offers = new RevocableBatches(cells);
     const gates = Array.from({ length: 8 }, () => gate());
-    const worker = new WorkerByHand((at: number) => gates[at]?.promise, { welcome: { claims: cells } }).start();
-    sendRevocable(tasks(0, 0, 1, 2, 3, 4, 5, 6, 7), offers, (frame) => worker.receive(frame));
+    const { revocable, send } = sharing((at: number) => gates[at]?.promise);
+    send(tasks(0, 0, 1, 2, 3, 4, 5, 6, 7));
     for (let at = 0; at < 5; at++) {
       gates[at]?.open(at);
       await settled();
     }
-    expect(takeAll(offers)).toEqual([7, 6]);
+    expect(revocable.revoke(100)).toEqual([7, 6]);
   });
 
-  test('is not what tiny tasks are about to reach: they are begun several together', () => {
-    const cells = createBatchClaims() as BatchClaims;
-    const offers = new RevocableBatches(cells);
-    const taken: number[][] = [];
-    const worker = new WorkerByHand(
-      (at: number) => {
-        if (at === 3) taken.push(takeAll(offers));
-      },
-      { welcome: { claims: cells } },
-    ).start();
-    sendRevocable(tasks(0, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9), offers, (frame) => worker.receive(frame));
-    expect(taken).toEqual([[9, 8, 7]]);
+  test('is all that waits behind a task that blocks, however tiny those before were', () => {
+    const { worker, revocable, send } = sharing((at: number) => (at === 3 ? revocable.revoke(100) : at));
+    send(tasks(0, 0, 1, 2, 3, 4, 5, 6));
+    expect(worker.words.slice(1)).toEqual(['returned', '0=0', '1=1', '2=2', '3=6,5,4']);
+    expect(runningLeases(worker.block)).toEqual([]);
+  });
+
+  test('is not a task that has moved, though it stands between others', async () => {
+    const first = gate();
+    const { worker, revocable, send } = sharing((task: string) => (task === 'a' ? first.promise : task));
+    send(tasks(0, 'a', 'b'), { ...tasks(2, 'moved'), isMoved: true }, tasks(3, 'd'));
+    expect(revocable.revoke(100)).toEqual([3, 1]);
+    first.open('A');
+    await settled();
+    expect(worker.words.filter((word) => word.includes('='))).toEqual(['0=A', '2=moved']);
+  });
+});
+
+test('a task that blocks does not hide the results before it from the link', () => {
+  const seen: unknown[] = [];
+  const { worker, send, collect } = sharing((task: string) => {
+    if (task === 'long') seen.push(...collect());
+    return task;
+  });
+  send(tasks(0, 'a', 'b', 'long'));
+  expect(seen).toMatchObject([{ leases: 0, values: ['a', 'b'] }]);
+  expect(worker.words.slice(1)).toEqual(['2=long']);
+});
+
+test('a task that could not be sent fails in its turn, and is not begun', async () => {
+  const first = gate();
+  const worker = new WorkerByHand(() => first.promise).start();
+  worker.receive(tasks(0, 'a'), { ...tasks(1, undefined), refusal: encodeError(new Error('no clone')) });
+  first.open('A');
+  await settled();
+  expect(worker.words.slice(1)).toEqual(['0=A', '1!']);
+  expect(worker.outcomes[0]?.values[1]).toMatchObject([{ message: 'no clone' }]);
+});
+
+describe('the microtask gate', () => {
+  test('lets no task begin before the result of an async one is written down', async () => {
+    const reused = [''];
+    const solve = async (task: string) => reused.fill(task);
+    const worker = new WorkerByHand(solve, { concurrency: 3, gate: new MicrotaskGate(setImmediate) }).start();
+    worker.receive(tasks(0, 'a', 'b', 'c'));
+    for (let turn = 0; turn < 3; turn++) await settled();
+    expect(worker.words.slice(1)).toEqual(['0=a', '1=b', '2=c']);
+  });
+
+  test('opens once, resumes each waiter once, and keeps one that closes it again for the next time', () => {
+    const openings: (() => void)[] = [];
+    const closing = new MicrotaskGate((open) => openings.push(open));
+    const wasClosed: boolean[] = [];
+    const wait = (): void => {
+      closing.close();
+      closing.whenOpen(resume);
+    };
+    const resume = (): void => void (wasClosed.push(closing.isClosed) === 1 && wait());
+    wait();
+    wait();
+    openings[0]?.();
+    expect([wasClosed, openings.length]).toEqual([[false], 2]);
+    openings[1]?.();
+    expect(wasClosed).toEqual([false, false]);
   });
 });
