@@ -1,6 +1,6 @@
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MessageCodec } from '../../src/nats/protocol/message-codec.js';
+import * as codec from '../../src/nats/protocol/message-codec.js';
 import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
 import {
   type Chore,
@@ -134,9 +134,9 @@ describe('a host', () => {
 
   it.each([1, 3])('with %i workers that can never receive a task fails that one alone', (size) =>
     withFleet(async (fleet) => {
-      const { read } = MessageCodec.prototype;
-      const spy = vi.spyOn(MessageCodec.prototype, 'read').mockImplementation(function (this: MessageCodec, parts) {
-        const message = read.call(this, parts);
+      const { readMessage } = codec;
+      const spy = vi.spyOn(codec, 'readMessage').mockImplementation((parts) => {
+        const message = readMessage(parts);
         if (JSON.stringify(message).includes('alien')) throw new Error('unknown format');
         return message;
       });

@@ -15,7 +15,7 @@ interface Expected {
 /**
  * Returns what a loss should cost each task that the worker holds. A running task loses an attempt, a waiting task
  * nothing. If it is unknown what was running, every task becomes suspect, and only a task that was alone in the worker
- * loses an attempt. If the worker was ended by force, no task does.
+ * loses an attempt. If the worker was ended by force, no task does. A task that has moved something fails in any case.
  */
 export function blameFor(
   state: PlanState,
@@ -31,12 +31,14 @@ export function blameFor(
     // The tasks of a window run together, under its first lease.
     const windows = state.windows?.leased.get(worker);
     const first = windows?.find(({ leases }) => leases.includes(lease))?.leases[0] ?? lease;
-    const pays = !forced && (running ? running.includes(first) : (windows?.length ?? ledger.unanswered) === 1);
+    const isBlamed = !forced && (running ? running.includes(first) : (windows?.length ?? ledger.unanswered) === 1);
+    const isMoved = entry.moved !== undefined;
+    const pays = isBlamed || isMoved;
     const attempts = entry.attempts + Number(pays);
     const losses = entry.losses + Number(pays);
     const maxAttempts = state.feeds.get(entry.feed)?.maxAttempts ?? 0;
     const suspect = entry.suspect || pays || (running === undefined && !forced);
-    expected.push({ task: entry.id, attempts, losses, suspect, last: pays && losses >= maxAttempts });
+    expected.push({ task: entry.id, attempts, losses, suspect, last: isMoved || (pays && losses >= maxAttempts) });
   });
   return expected;
 }

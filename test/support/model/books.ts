@@ -111,6 +111,11 @@ export class Books {
         () => task.id,
       );
       must(!this.isSettled(task.id), 'what has its outcome is not handed out again', () => task.id);
+      must(
+        !task.moved || (tasks.length === 1 && ahead.length <= state.concurrency && !this.begun[task.id]),
+        'a task that moves something is handed out once, alone, and to a free slot',
+        () => task.id,
+      );
       this.scripts[task.id] = task.value as TaskScript;
       if (this.begun[task.id]) return;
       const latest = this.latest[feed] ?? -1;

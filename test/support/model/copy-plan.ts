@@ -73,6 +73,7 @@ export function copyPlan(state: PlanState): PlanState {
       ...feed,
       queue,
       waitingRetry,
+      movingTasks: feed.movingTasks && new Set([...feed.movingTasks].map(copyTask)),
       emittingTasks: giving,
       lockedKeys: held,
       order,

@@ -1,13 +1,18 @@
 import type { SolverModule } from '../../../src/contract/solver.js';
 import type { LeaseId } from '../../../src/contract/task.js';
 import type { Link, LinkEvents, OpenLink } from '../../../src/link/link.js';
-import { createBatchClaims, RevocableBatches, sendRevocable } from '../../../src/wire/shared-batch-claims.js';
+import { AnswerReader } from '../../../src/wire/answer-codec.js';
+import { packDown, unpackDown } from '../../../src/wire/frame-codec.js';
 import {
   createLeaseBlock,
   markAborted,
   type RunningLease,
   runningLeases,
 } from '../../../src/wire/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/wire/shared-memory.js';
+import { RevocableTasks } from '../../../src/wire/task-claims.js';
+import { isPacked, type Packed } from '../../../src/wire/value-format.js';
+import { ValueWriter } from '../../../src/wire/value-writer.js';
 import type { DownFrame, UpFrame } from '../../../src/wire/worker-frames.js';
 import { SolverRuntime } from '../../../src/worker/solver-runtime.js';
 
@@ -106,7 +111,8 @@ class JitterLink implements Link {
   private gone = false;
   private remains: readonly RunningLease[] | undefined;
   private readonly block: ReturnType<typeof createLeaseBlock>;
-  private readonly offers: RevocableBatches | undefined;
+  private readonly revocable: RevocableTasks | undefined;
+  private readonly answers = new AnswerReader();
   private readonly down: Lane;
   private readonly up: Lane;
   private readonly runtime: SolverRuntime;
@@ -119,8 +125,8 @@ class JitterLink implements Link {
     this.config = config;
     this.events = events;
     this.block = running === 'known' ? createLeaseBlock(concurrency) : undefined;
-    const cells = running === 'known' ? createBatchClaims() : undefined;
-    this.offers = cells && new RevocableBatches(cells);
+    const shared = running === 'known' ? createSharedBuffer() : undefined;
+    this.revocable = shared && new RevocableTasks(new ThreadMemory(shared));
     this.down = new Lane(random);
     this.up = new Lane(random);
     this.runtime = new SolverRuntime(
@@ -130,7 +136,7 @@ class JitterLink implements Link {
         concurrency,
         setupData: undefined,
         block: this.block,
-        claims: cells,
+        shared,
         clockOrigin: 0,
         reportsMemory: false,
         checkClones: true,
@@ -153,12 +159,8 @@ class JitterLink implements Link {
   }
 
   send(frame: DownFrame): void {
-    let copy = frame;
-    if (frame.type !== 'tasks') copy = structuredClone(frame);
-    else
-      sendRevocable(frame, this.offers, (offered) => {
-        copy = structuredClone(offered);
-      });
+    const copy = unpackDown(structuredClone(packDown(frame, new ValueWriter({ checkClones: true }))));
+    if (frame.type === 'tasks') this.revocable?.add(frame.first, frame.values.length);
     this.config.sent?.(frame);
     if (frame.type === 'abort') markAborted(this.block, frame.leases);
     else if (frame.type === 'stop' && frame.abort) markAborted(this.block);
@@ -168,7 +170,7 @@ class JitterLink implements Link {
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {
-    if (this.offers) return this.offers.revokeUnstarted(count);
+    if (this.revocable) return this.revocable.revoke(count);
     this.send({ type: 'return', count });
     return undefined;
   }
@@ -188,10 +190,20 @@ class JitterLink implements Link {
     return this.dead ? this.remains : runningLeases(this.block);
   }
 
-  private post(frame: UpFrame): void {
-    const copy = structuredClone(frame);
+  private post(message: UpFrame | Packed): void {
+    const copy = structuredClone(message);
     if (this.dead || this.isFatal()) return;
-    this.up.carry(() => this.gone || this.events.frame(copy));
+    this.up.carry(() => this.gone || this.receive(copy));
+  }
+
+  private receive(message: UpFrame | Packed): void {
+    if (isPacked(message)) this.report(this.answers.receive(message));
+    else
+      this.report(message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : [message]);
+  }
+
+  private report(frames: readonly UpFrame[]): void {
+    for (const frame of frames) this.events.frame(frame);
   }
 
   /** Counts a frame. Returns true if the worker is lost with it. */

@@ -80,11 +80,12 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     const begun = books.begun[id] ? '' : id > (books.latest[feed] ?? -1) ? 'n' : 'v';
     return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${begun}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
   };
-  const { rateWindow, now, wakeAt } = state;
+  const { rateWindow, now, wakeAt, reviewAt } = state;
   const ahead = (at: number): string => (at - now).toFixed(3);
   let key = when(state.paused, 'z');
   if (rateWindow) key += rateWindow.recent.map(({ at, count }) => `${ahead(at)}x${count}`).join();
   if (wakeAt !== undefined) key += `~${ahead(wakeAt)}`;
+  if (reviewAt !== undefined) key += `^${ahead(reviewAt)}`;
   for (const {
     id,
     openLeases,
@@ -98,6 +99,7 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     // Beyond `LATE_MS` it does not matter how late a worker is. Nothing is expected of an idle worker.
     if (unanswered > 0) key += `b${ahead(Math.max(worker.busyUntil, now - LATE_MS))},${worker.lastTaskMs.toFixed(3)}`;
     if (unanswered > 0 && worker.notRevocableBefore === worker.nextLease) key += 'k';
+    if (unanswered > 0) key += `v${Math.max(0, worker.reviewedBefore - worker.firstOpenLease)}`;
     key += `${when(worker.pendingRevocations > 0, `r${worker.pendingRevocations}`)}:`;
     for (const entry of openLeases) key += entry === undefined ? '_,' : entry === ABANDONED ? 'x,' : keyOfTask(entry);
   }

@@ -147,7 +147,6 @@ function openStream(core: PoolCore, plan: GraphPlan, around: Around): Promise<Ou
       maxAttempts: MAX_LOSSES,
       timeout,
       retryAfter: (task, thrown) => retryAfter({ attempts: ATTEMPTS, delay }, task, thrown),
-      transferTask: undefined,
       queue: { ranked, keyed, ordered },
       marks: keyed || ranked ? (values) => (values as Node[]).map(mark) : undefined,
       signal: undefined,

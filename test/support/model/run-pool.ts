@@ -226,7 +226,6 @@ function openStream(core: PoolCore, plan: StreamPlan, around: Around): { over: P
       maxAttempts: plan.maxAttempts,
       timeout: plan.timeout,
       retryAfter: (task, thrown) => retryAfter(plan.retry, task, thrown),
-      transferTask: undefined,
       queue: { ranked: false, keyed: false, ordered: false },
       marks: undefined,
       signal: undefined,

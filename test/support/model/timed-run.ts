@@ -146,7 +146,6 @@ export function runTimed(plan: TimedPlan): TimedRecord {
     timed: false,
     parts: (_worker, _task, values) => values.length,
     ended: () => undefined,
-    transferTask: undefined,
     marks: undefined,
     retryAfter(task, thrown) {
       if ((thrown as Error).name === 'TaskTimeoutError') {

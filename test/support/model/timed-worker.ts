@@ -131,7 +131,6 @@ export class TimedWorker {
       ranMs: job.ms,
       times: undefined,
       memory: undefined,
-      idle: this.running.size === 0 && this.waiting.length === 0,
     });
   }
 }

@@ -4,6 +4,7 @@ import { feed, task, type WorldScript, world } from './script.js';
 export const parent = task('a', { children: [task('a1')] });
 export const b = task('b');
 const c = task('c');
+const moved = task('m', { marks: { transfer: [new ArrayBuffer(2 ** 17)] } });
 const failsOnce = { failures: 1, allowed: 2 };
 const failsForGood = { failures: 2, allowed: 2 };
 
@@ -56,6 +57,17 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
   ],
   ['batches grow by themselves', world([feed([parent, b, c])], { batch: 'auto', taskMs: 0.01 }), 790],
   ['a worker is lost while batches grow', world([feed([parent, b])], { batch: 'auto', taskMs: 0.01, losses: 1 }), 3100],
+  ['a task moves its buffer between others', world([feed([task('a'), moved, b, c])], { batch: 2 }), 2500],
+  [
+    'a worker is lost around a task that moves its buffer',
+    world([feed([task('a'), moved, b])], { batch: 2, losses: 1 }),
+    7700,
+  ],
+  [
+    'tasks are overdue in the only worker',
+    world([feed([task('a'), b, c, task('d')])], { workers: 1, batch: 'auto', taskMs: 0.01 }),
+    730,
+  ],
   ['a task is tried again', world([feed([parent, task('b', failsOnce), c])]), 780],
   ['a parent is tried again', world([feed([{ ...parent, ...failsOnce }, b])], { losses: 1 }), 3300],
   ['a task fails for good', world([feed([parent, task('b', failsForGood), c])], { batch: 2 }), 3200],
@@ -389,6 +401,14 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     'tasks give several results in order and one is tried again',
     world([feed([task('a', { results: 1, failures: 1, allowed: 2 }), twoMore, b], { ...inOrder, resultCapacity: 2 })]),
     1500,
+  ],
+  [
+    'tasks give several results in order, and one that has moved its buffer must make way',
+    world(
+      [feed([task('a', { results: 1, ...failsOnce }), { ...moved, results: 3 }], { ...inOrder, resultCapacity: 2 })],
+      { workers: 1 },
+    ),
+    400,
   ],
   [
     'tasks give several results in order, the first is tried again, and there is one place',
