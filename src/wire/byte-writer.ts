@@ -66,6 +66,13 @@ export class ByteWriter {
     this.length -= length;
   }
 
+  floats(numbers: readonly number[]): void {
+    this.size(numbers.length);
+    const at = this.reserve(8 * numbers.length);
+    const { view } = this;
+    for (let i = 0; i < numbers.length; i++) view.setFloat64(at + 8 * i, numbers[i] as number, true);
+  }
+
   raw(bytes: Uint8Array): void {
     this.size(bytes.length);
     const at = this.reserve(bytes.length);

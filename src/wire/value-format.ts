@@ -64,7 +64,11 @@ export type NodeBytes = {
   toString(encoding: 'latin1' | 'utf16le', from: number, to: number): string;
 };
 
-/** Both are undefined in browsers. An import would keep this file out of their bundles. */
+// These are undefined in browsers. An import would keep this file out of their bundles.
 export const NodeBuffer: BufferConstructor | undefined = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
-export const isProxy: ((value: object) => boolean) | undefined =
-  globalThis.process?.getBuiltinModule?.('util').types.isProxy;
+const util = globalThis.process?.getBuiltinModule?.('util');
+export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
+
+/** True if a long array surely has no properties beside its elements. Only `inspect` tells that without listing them all. */
+export const hasNoNames = (array: readonly unknown[]): boolean =>
+  util?.inspect(array, { maxArrayLength: 0, depth: 0, customInspect: false }) === `[ ... ${array.length} more items ]`;

@@ -196,9 +196,24 @@ export class ValueReader {
   }
 
   private elements(array: unknown[], depth: number): void {
-    if (this.byte() === format.TRUE) return this.list(array, depth);
+    const form = this.byte();
+    if (form === format.TRUE) return this.list(array, depth);
+    if (form === format.FLOAT) return this.numbers(array);
     array.length = this.size();
     this.fields(array as unknown as Record<string, unknown>, depth);
+  }
+
+  private numbers(array: unknown[]): void {
+    const { view } = this;
+    const length = this.size();
+    const from = this.skip(8 * length);
+    array.length = length;
+    for (let at = 0; at < length; at++) {
+      const number = view.getFloat64(from + 8 * at, true);
+      // V8 computes faster with numbers that it knows to be integers.
+      if (Object.is(number | 0, number)) array[at] = number | 0;
+      else array[at] = number;
+    }
   }
 
   private list(list: unknown[], depth: number): void {

@@ -4,13 +4,14 @@ import { lossError, refusalOf } from './clone-error.js';
 import { isPlain, tagOf } from './clone-fault.js';
 import { findCloneLoss } from './find-clone-loss.js';
 import { coverOverlaps, type Span } from './overlapping-views.js';
+import { SeenObjects } from './seen-objects.js';
 import { ShapeTable } from './shape-table.js';
 import * as format from './value-format.js';
 
 /** Texts and buffers of this size travel as natives, which saves copies. */
 const LARGE = 16_384;
-/** Among so few objects, a search is faster than a map. */
-const FEW_OBJECTS = 16;
+/** From this length, an array is not copied just to find out whether it has gaps or names. */
+const LONG_ARRAY = 256;
 /** The natives that V8 writes as bytes. Others are handles of this process, which it would leave out without a word. */
 const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
 
@@ -32,9 +33,7 @@ export class ValueWriter extends ByteWriter {
   private readonly rules: format.CloneRules;
 
   // The rest is about the value that is being written.
-  private readonly fewSeen: (object | undefined)[] = [];
-  private manySeen: Map<object, number> | undefined;
-  private seenCount = 0;
+  private readonly seen = new SeenObjects();
   private deferred: [tag: number, container: object][] | undefined;
   private moved: TransferList | undefined;
   private spans: Span[] | undefined;
@@ -99,7 +98,7 @@ export class ValueWriter extends ByteWriter {
         this.graph(value);
       }
       // Only after a record without objects is it worth trying `flatRecord`.
-      if (this.seenCount > 1 || this.isExotic || Array.isArray(value)) this.lastKeys = undefined;
+      if (this.seen.count > 1 || this.isExotic || Array.isArray(value)) this.lastKeys = undefined;
       if (this.isExotic && checkClones && findCloneLoss(value, moved)) throw lossError(value, moved);
     } catch (error) {
       this.undo(length, natives, shapes);
@@ -131,9 +130,8 @@ export class ValueWriter extends ByteWriter {
   }
 
   private forgetObjects(): void {
-    for (let at = Math.min(this.seenCount, FEW_OBJECTS) - 1; at >= 0; at--) this.fewSeen[at] = undefined;
-    this.seenCount = 0;
-    this.manySeen = this.deferred = this.spans = undefined;
+    this.seen.clear();
+    this.deferred = this.spans = undefined;
     this.isExotic = false;
   }
 
@@ -167,19 +165,11 @@ export class ValueWriter extends ByteWriter {
 
   /** Writes a reference if this value has had the object before. Otherwise the object gets the next number. */
   private repeats(object: object): boolean {
-    const { fewSeen, seenCount } = this;
-    let id = this.manySeen?.get(object);
-    if (!this.manySeen) for (let at = 0; at < seenCount; at++) if (fewSeen[at] === object) id = at;
-    if (id !== undefined) {
-      this.byte(format.SEEN);
-      this.size(id);
-      return true;
-    }
-    if (seenCount === FEW_OBJECTS) this.manySeen = new Map(fewSeen.map((each, at) => [each as object, at]));
-    if (this.manySeen) this.manySeen.set(object, seenCount);
-    else fewSeen[seenCount] = object;
-    this.seenCount++;
-    return false;
+    const number = this.seen.meet(object);
+    if (number === undefined) return false;
+    this.byte(format.SEEN);
+    this.size(number);
+    return true;
   }
 
   private object(object: object, depth: number): void {
@@ -193,12 +183,13 @@ export class ValueWriter extends ByteWriter {
 
   private instance(object: object, depth: number): void {
     if (this.moved?.includes(object)) return this.attach(object);
+    if (Object.prototype.toString.call(object) === '[object Object]' && hasFields(object))
+      return this.container(format.RECORD, object, depth);
     // Tags also find objects of other realms.
     const tag = tagOf(object);
     // What the platform defines has a global name, or no properties.
-    const isOrdinary = tag === 'Object' || !(tag in globalThis || isBuiltIn(object));
-    if (isOrdinary && (isPlain(object) || Object.keys(object).length > 0))
-      return this.container(format.RECORD, object, depth);
+    const isOfUser = !(tag in globalThis || isBuiltIn(object)) && hasFields(object);
+    if (isOfUser || (tag === 'Object' && isPlain(object))) return this.container(format.RECORD, object, depth);
     this.isExotic = true;
     if (tag === 'Map' || object instanceof Map) this.container(format.MAP, object, depth);
     else if (tag === 'Set' || object instanceof Set) this.container(format.SET, object, depth);
@@ -257,11 +248,14 @@ export class ValueWriter extends ByteWriter {
   }
 
   private elements(array: unknown[], depth: number): void {
-    const values = Object.values(array);
+    const isBare = array.length >= LONG_ARRAY && format.hasNoNames(array);
+    if (isBare && areNumbers(array)) {
+      this.byte(format.FLOAT);
+      return this.floats(array);
+    }
+    const values = isBare ? array : Object.values(array);
     // Gaps and names, as in the result of a regular expression, can make up for each other in the count.
-    const isDense =
-      values.length === array.length &&
-      (!array.includes(undefined) || Object.keys(array).at(-1) === `${array.length - 1}`);
+    const isDense = values.length === array.length && (!array.includes(undefined) || hasNoGaps(array));
     this.byte(isDense ? format.TRUE : format.FALSE);
     if (isDense) return this.list(values, depth);
     this.size(array.length);
@@ -316,6 +310,21 @@ export class ValueWriter extends ByteWriter {
 }
 
 const DETACHED = 'cannot be cloned: its memory was moved before and is detached';
+
+function hasFields(object: object): boolean {
+  for (const key in object) return Object.hasOwn(object, key);
+  return false;
+}
+
+function areNumbers(array: readonly unknown[]): array is number[] {
+  for (let at = 0; at < array.length; at++) if (typeof array[at] !== 'number') return false;
+  return true;
+}
+
+function hasNoGaps(array: readonly unknown[]): boolean {
+  for (let at = 0; at < array.length; at++) if (!(at in array)) return false;
+  return true;
+}
 
 const isBuiltIn = (object: object): boolean =>
   object instanceof Map || object instanceof Set || object instanceof Error;

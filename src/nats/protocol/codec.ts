@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { types } from 'node:util';
-import { deserialize, serialize } from 'node:v8';
+import { deserialize, Serializer } from 'node:v8';
 import { unpack } from '../../wire/pack-values.js';
 import { ValueWriter } from '../../wire/value-writer.js';
 import { bufferOf, copyOf, joined, type Parts, PartsCursor } from './byte-parts.js';
@@ -26,13 +26,16 @@ export function encodeParts(value: unknown, writer: ValueWriter = newWriter()): 
   const [bytes, ...natives] = Array.isArray(packed) ? packed : [packed];
   const prefix = Buffer.alloc(PREFIX_BYTES);
   prefix.writeUInt32BE(bytes.length);
-  if (natives.length === 0) return [prefix, bytes];
+  if (natives.length === 0) return [joined([prefix, bytes])];
+  const serializer = new Serializer();
+  serializer.writeHeader();
   // A number is the length of a large buffer.
-  const clone = serialize(natives.map((native) => (isLarge(native) ? native.byteLength : native)));
+  serializer.writeValue(natives.map((native) => (isLarge(native) ? native.byteLength : native)));
+  const clone = serializer.releaseBuffer();
   // V8 refuses a format newer than its own. 16 differs from 15 only for buffers above 4 GiB.
   if (clone[1] === 16) clone[1] = 15;
   prefix.writeUInt32BE(clone.length, 4);
-  return [prefix, bytes, clone, ...natives.filter(isLarge).map((buffer) => new Uint8Array(buffer))];
+  return [joined([prefix, bytes, clone]), ...natives.filter(isLarge).map((buffer) => new Uint8Array(buffer))];
 }
 
 /** Like `encodeParts`, in one piece. */

@@ -132,6 +132,11 @@ it.each([
   ['texts beyond ASCII', ['ÿ', 'Ā', '\ud800'].flatMap((each) => [1, 50, 20_000].map((count) => each.repeat(count)))],
   ['an array with names', /b/.exec('abc')],
   ['an array with as many names as gaps', Object.assign(new Array(1), { name: 1 })],
+  ['long arrays', [0.5, 1, -0, 'a', undefined].map((last) => [...Array(300).keys(), last])],
+  [
+    'long arrays with a name or a gap',
+    [{ name: 1 }, { 301: 1 }].map((more) => Object.assign([...Array(300).keys()], more)),
+  ],
   ['keys that Object.prototype has', JSON.parse('[{"__proto__":{"a":1},"toString":1},{"__proto__":2,"toString":1}]')],
   ['a dictionary', Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`key ${at}`, { [`inner ${at}`]: at }]))],
   [

@@ -1,0 +1,42 @@
+/** Among so few objects, a search is faster than a set. */
+const FEW = 16;
+
+/** Numbers the objects of one value in the order in which they are met. */
+export class SeenObjects {
+  count = 0;
+  private readonly few: (object | undefined)[] = [];
+  /** Most values are trees, for which a set does: it takes half the time of a map. */
+  private many: Set<object> | undefined;
+  private numbers: Map<object, number> | undefined;
+
+  /** Returns the number of an object that was met before. Otherwise the object gets the next number. */
+  meet(object: object): number | undefined {
+    const { few, count } = this;
+    if (count < FEW) {
+      for (let at = 0; at < count; at++) if (few[at] === object) return at;
+      few[count] = object;
+    } else if (this.numbers) {
+      const number = this.numbers.get(object);
+      if (number !== undefined) return number;
+      this.numbers.set(object, count);
+    } else {
+      this.many ??= new Set(few as object[]);
+      if (this.many.add(object).size === count) return this.numberAll(this.many).get(object);
+    }
+    this.count++;
+    return undefined;
+  }
+
+  clear(): void {
+    for (let at = Math.min(this.count, FEW) - 1; at >= 0; at--) this.few[at] = undefined;
+    this.count = 0;
+    this.many = this.numbers = undefined;
+  }
+
+  private numberAll(objects: Set<object>): Map<object, number> {
+    const numbers = new Map<object, number>();
+    for (const object of objects) numbers.set(object, numbers.size);
+    this.numbers = numbers;
+    return numbers;
+  }
+}
