@@ -74,7 +74,7 @@ export const later = (work: () => void): void => {
 };
 
 /** Runs `work` when no microtask is left. */
-export const afterMicrotasks: (work: () => void) => void = later;
+export const afterMicrotasks = (work: () => void): void => later(work);
 
 function openWakePort(): BrowserPort {
   const { port1, port2 } = new MessageChannel() as unknown as { port1: BrowserPort; port2: BrowserPort };

@@ -9,7 +9,7 @@ const keepsClass = async (sent: unknown): ReturnType<Traveller> => [
   sent,
   (arrived) => classOf(arrived) === classOf(sent) && 'yes',
 ];
-const platform = globalThis as Record<string, never>;
+const globalOf = (name: string) => Reflect.get(globalThis, name);
 
 /** The rows of the table "What travels" in docs/guides/workers.md. */
 const TRAVELLERS: Record<string, Traveller> = {
@@ -30,7 +30,7 @@ const TRAVELLERS: Record<string, Traveller> = {
     return [chain, (arrived) => depthOf(arrived) === 20_000 && 'yes'];
   },
   '`ArrayBuffer`, typed arrays, `DataView`': () => keepsClass(new Float32Array(9_000)),
-  '`Buffer`': () => keepsClass((platform.Buffer as unknown as typeof Uint8Array).from([1])),
+  '`Buffer`': () => keepsClass(globalOf('Buffer').from([1])),
   'a view of a part of a buffer': async () => [
     new Uint8Array(new ArrayBuffer(2 ** 20), 8, 3).fill(7),
     ({ buffer }: Uint8Array) => `${new Uint8Array(buffer)}` === '7,7,7' && 'only its bytes',
@@ -43,9 +43,7 @@ const TRAVELLERS: Record<string, Traveller> = {
   '`CryptoKey`': async () =>
     keepsClass(await crypto.subtle.generateKey({ name: 'AES-GCM', length: 128 }, true, ['encrypt'])),
   '`WebAssembly.Module`': () =>
-    keepsClass(
-      new (platform.WebAssembly as { Module: typeof Uint8Array }).Module(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)),
-    ),
+    keepsClass(new (globalOf('WebAssembly').Module)(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0))),
   'an error of a built-in class, inside a value': async () => [
     new RangeError('outer', { cause: 1 }),
     (arrived: Error) => arrived instanceof RangeError && arrived.message === 'outer' && arrived.cause === 1 && 'yes',
