@@ -214,7 +214,7 @@ export class Dispatcher {
       case 'take-back': {
         const { worker, count } = command;
         const leases = this.config.revokeUnstarted(worker, count);
-        if (leases) this.apply({ type: 'taken-back', worker, leases });
+        if (leases) this.apply({ type: 'taken-back', worker, leases, isUnnoticed: true });
         return;
       }
       case 'credit': {

@@ -51,8 +51,8 @@ export interface Link {
   keepProcessAlive(keepsProcessAlive: boolean): void;
   /**
    * Takes back up to `count` tasks that the worker has not begun, the last ones first. Returns their leases, or
-   * undefined if the worker has to be asked. In that case a `returned` frame follows, unless the worker is lost. One
-   * may follow in the other case too, with tasks that the worker was just about to begin.
+   * undefined if the worker has to be asked. In that case a `returned` frame follows, unless the worker is lost. In the
+   * other case one follows when the worker finds them gone. It has the tasks that it was just about to begin, if any.
    */
   revokeUnstarted(count: number): LeaseId[] | undefined;
   /** Reports the answers that have waited in the worker since the call before. Absent where none can wait or be seen. */

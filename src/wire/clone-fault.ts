@@ -25,6 +25,32 @@ export const entryStep = (at: number): string => `.values()[${at}]`;
 
 export const tagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
 
+/** What shows whether an object is what its class or its tag says: it throws for any other. */
+const PROOFS: readonly (readonly [new (...args: never[]) => object, (object: object) => unknown])[] = [
+  [Map, (object) => Map.prototype.has.call(object, 0)],
+  [Set, (object) => Set.prototype.has.call(object, 0)],
+  [Date, (object) => Date.prototype.getTime.call(object)],
+  [RegExp, (object) => Reflect.get(RegExp.prototype, 'source', object)],
+  [ArrayBuffer, (object) => Reflect.get(ArrayBuffer.prototype, 'byteLength', object)],
+];
+
+/** Like `tagOf`, but not misled by `Symbol.toStringTag`: a type of Apache Arrow calls itself `Date`. */
+export function kindOf(object: object): string {
+  if (Object.prototype.toString.call(object) === '[object Object]') return 'Object';
+  const tag = tagOf(object);
+  if (object instanceof Error && !(tag in globalThis)) return 'Error';
+  for (const [Class, prove] of PROOFS) {
+    if (tag !== Class.name && !(object instanceof Class)) continue;
+    try {
+      prove(object);
+      return Class.name;
+    } catch {
+      return 'Object';
+    }
+  }
+  return tag;
+}
+
 /** Whether an object was made by `{}` or `Object.create(null)`, in any realm. */
 export function isPlain(value: object): boolean {
   const proto: object | null = Object.getPrototypeOf(value);

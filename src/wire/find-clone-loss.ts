@@ -7,6 +7,7 @@ import {
   faultOf,
   isPlain,
   keyStep,
+  kindOf,
   ownValue,
   propertyStep,
   tagOf,
@@ -69,7 +70,7 @@ class Walk {
     }
     if (Array.isArray(value)) return this.list(value, depth);
     if (ArrayBuffer.isView(value)) return undefined;
-    if (!isPlain(value)) return this.special(value, tagOf(value), depth);
+    if (!isPlain(value)) return this.special(value, kindOf(value), depth);
     const keys = Object.keys(value);
     return keys.length > 0 ? this.fields(value, keys, depth) : checkSymbolKeys(value);
   }

@@ -8,19 +8,22 @@ export interface Span {
 /** The largest element of a typed array, in bytes. */
 const ALIGNMENT = 8;
 
-/** Returns, for each buffer in which spans overlap, one span that covers those. Undefined if none overlap. */
-export function coverOverlaps(spans: readonly Span[]): Map<ArrayBuffer, Span> | undefined {
-  let covers: Map<ArrayBuffer, Span> | undefined;
-  /** The span that reaches furthest so far. */
-  const furthest = new Map<ArrayBuffer, Span>();
-  for (const span of [...spans].sort((a, b) => a.from - b.from)) {
-    const { buffer } = span;
-    const before = furthest.get(buffer);
-    if (!before || span.to > before.to) furthest.set(buffer, span);
-    if (!before || before.to <= span.from || span.from === span.to) continue;
-    covers ??= new Map();
-    const from = covers.get(buffer)?.from ?? before.from - (before.from % ALIGNMENT);
-    covers.set(buffer, { buffer, from, to: Math.max(before.to, span.to) });
+/** By buffer and start of a span that overlaps others: the span that covers them all. */
+export type Covers = Map<ArrayBuffer, Map<number, Span>>;
+
+/** Joins the spans that overlap. Undefined if none do. */
+export function coverOverlaps(spans: readonly Span[]): Covers | undefined {
+  let covers: Covers | undefined;
+  /** The last cover of each buffer, and where its first span starts. */
+  const open = new Map<ArrayBuffer, { buffer: ArrayBuffer; from: number; to: number; first: number }>();
+  for (const { buffer, from, to } of [...spans].sort((a, b) => a.from - b.from)) {
+    if (from === to) continue;
+    const cover = open.get(buffer);
+    if (cover && from < cover.to) {
+      cover.to = Math.max(cover.to, to);
+      covers ??= new Map();
+      covers.set(buffer, (covers.get(buffer) ?? new Map()).set(cover.first, cover).set(from, cover));
+    } else open.set(buffer, { buffer, from: from - (from % ALIGNMENT), to, first: from });
   }
   return covers;
 }

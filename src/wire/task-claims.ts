@@ -88,12 +88,12 @@ export class RevocableTasks {
     return leases;
   }
 
-  /** The worker names all leases that it has found revoked. Returns a frame with those that `revoke` has not returned, if any. */
-  returned(leases: readonly LeaseId[]): UpFrame[] {
+  /** The worker names all leases that it has found revoked. Returns a frame with those that `revoke` has not returned. */
+  returned(leases: readonly LeaseId[]): UpFrame & { type: 'returned' } {
     const contested = leases.filter((lease) => this.contested.delete(lease));
     // The worker names them in order, so it has begun the lower ones.
     for (const lease of this.contested) if (lease < (leases[0] as LeaseId)) this.contested.delete(lease);
-    return contested.length > 0 ? [{ type: 'returned', leases: contested }] : [];
+    return { type: 'returned', leases: contested };
   }
 
   /** Forgets the batches that the worker has passed. Returns the first lease that it has not claimed. */

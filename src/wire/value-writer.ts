@@ -1,9 +1,9 @@
 import type { TransferList } from '../contract/transfer-list.js';
 import { ByteWriter } from './byte-writer.js';
 import { lossError, refusalOf } from './clone-error.js';
-import { isPlain, tagOf } from './clone-fault.js';
+import { isPlain, kindOf, tagOf } from './clone-fault.js';
 import { findCloneLoss } from './find-clone-loss.js';
-import { coverOverlaps, type Span } from './overlapping-views.js';
+import { type Covers, coverOverlaps, type Span } from './overlapping-views.js';
 import { SeenObjects } from './seen-objects.js';
 import { ShapeTable } from './shape-table.js';
 import * as format from './value-format.js';
@@ -37,7 +37,7 @@ export class ValueWriter extends ByteWriter {
   private deferred: [tag: number, container: object][] | undefined;
   private moved: TransferList | undefined;
   private spans: Span[] | undefined;
-  private covers: Map<ArrayBuffer, Span> | undefined;
+  private covers: Covers | undefined;
   /** It has parts that are not plain data, so cloning may change it. */
   private isExotic = false;
 
@@ -183,16 +183,13 @@ export class ValueWriter extends ByteWriter {
 
   private instance(object: object, depth: number): void {
     if (this.moved?.includes(object)) return this.attach(object);
-    if (Object.prototype.toString.call(object) === '[object Object]' && hasFields(object))
-      return this.container(format.RECORD, object, depth);
-    // Tags also find objects of other realms.
-    const tag = tagOf(object);
-    // What the platform defines has a global name, or no properties.
-    const isOfUser = !(tag in globalThis || isBuiltIn(object)) && hasFields(object);
+    // Tags also find objects of other realms. What the platform defines has a global name, or no fields.
+    const tag = kindOf(object);
+    const isOfUser = (tag === 'Object' || !(tag in globalThis)) && hasFields(object);
     if (isOfUser || (tag === 'Object' && isPlain(object))) return this.container(format.RECORD, object, depth);
     this.isExotic = true;
-    if (tag === 'Map' || object instanceof Map) this.container(format.MAP, object, depth);
-    else if (tag === 'Set' || object instanceof Set) this.container(format.SET, object, depth);
+    if (tag === 'Map') this.container(format.MAP, object, depth);
+    else if (tag === 'Set') this.container(format.SET, object, depth);
     else if (tag === 'Error' && Object.hasOwn(object, 'cause')) this.container(format.ERROR, object, depth);
     else if (tag === 'ArrayBuffer') this.wholeBuffer(object as ArrayBuffer);
     else if (tag === 'Date') {
@@ -208,6 +205,9 @@ export class ValueWriter extends ByteWriter {
     try {
       copy = structuredClone(object);
     } catch (cause) {
+      // The walk then finds the field that is to blame.
+      if (kindOf(object) === 'Object' && Object.keys(object).length > 0)
+        return this.container(format.RECORD, object, depth);
       throw refusalOf(object, undefined, cause);
     }
     if (isPlain(copy)) return this.container(format.RECORD, copy, depth);
@@ -274,8 +274,8 @@ export class ValueWriter extends ByteWriter {
     const isShared = tagOf(buffer) === 'SharedArrayBuffer';
     if (isShared && this.rules.remote) throw refusalOf(view, `cannot share its memory with ${this.rules.remote}`);
     let span: Span | undefined = { buffer, from, to: from + byteLength };
-    const cover = this.covers?.get(buffer);
-    if (cover && cover.from <= from && span.to <= cover.to) span = cover;
+    const cover = this.covers?.get(buffer)?.get(from);
+    if (cover && span.to <= cover.to) span = cover;
     if (isShared || this.moved?.includes(buffer) || span.to - span.from === buffer.byteLength) span = undefined;
     const name = Reflect.get(Uint8Array.prototype, Symbol.toStringTag, view) ?? 'DataView';
     this.byte(format.VIEW);
@@ -311,8 +311,9 @@ export class ValueWriter extends ByteWriter {
 
 const DETACHED = 'cannot be cloned: its memory was moved before and is detached';
 
+/** The handles of Node that have a field, such as a histogram, begin with their `constructor`. */
 function hasFields(object: object): boolean {
-  for (const key in object) return Object.hasOwn(object, key);
+  for (const key in object) return key !== 'constructor' && Object.hasOwn(object, key);
   return false;
 }
 
@@ -325,9 +326,6 @@ function hasNoGaps(array: readonly unknown[]): boolean {
   for (let at = 0; at < array.length; at++) if (!(at in array)) return false;
   return true;
 }
-
-const isBuiltIn = (object: object): boolean =>
-  object instanceof Map || object instanceof Set || object instanceof Error;
 
 /** Unlike `slice`, this does not fill the new memory with zeros first. */
 export const copyOfBytes = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;

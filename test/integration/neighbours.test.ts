@@ -1,4 +1,6 @@
 import { openPool, type Pool, type PoolOptions, TaskError, WorkerLostError } from 'rearguard';
+import { openNatsPool, serveWorkers } from 'rearguard/nats';
+import { inlineNats } from 'rearguard/testing';
 import { ReplaySubject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
@@ -6,6 +8,29 @@ import { all, type Deed, echoes, fixture, until, workersIn } from '../support/mi
 
 const upTo = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
+
+/** Makes rounds of calls that fill all slots, while a task blocks one worker. */
+async function passBlockedTask(pool: Pick<Pool<Deed, unknown>, 'run'>, held: Gate): Promise<void> {
+  const blocked = pool.run({ do: 'block', gate: held.cells, value: 'last' });
+  await held.arrived(1);
+  for (let round = 0; round < 3; round++)
+    expect(await Promise.all(echoes(7).map((task) => pool.run(task)))).toEqual(upTo(7));
+  held.open();
+  expect(await blocked).toBe('last');
+}
+
+it.each([1, 4])('on a host with concurrency %i, nothing waits behind a blocked task', async (concurrency) => {
+  const where = { connection: inlineNats(), name: 'neighbours' };
+  const host = serveWorkers({ ...where, worker: fixture('neighbours.worker.mjs'), size: 2, concurrency });
+  const pool = openNatsPool<Deed, unknown>(where);
+  const held = gate('process');
+  onTestFinished(async () => {
+    held.open();
+    await pool.close();
+    await host.close();
+  });
+  await passBlockedTask(pool, held);
+});
 
 describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   /** Opens a pool whose workers are all ready, and whose batches have grown. */
@@ -49,6 +74,10 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
       expect(await Promise.all(calls.toSpliced(10, 1))).toEqual(upTo(41).toSpliced(10, 1));
       held.open();
       expect(await calls[10]).toBe(10);
+    });
+
+    it('calls for the other slots of its worker go to an idle one', async () => {
+      await passBlockedTask(await warmPool({ size: 2, concurrency: 4 }), closedGate());
     });
 
     it('the rest of its stream is solved', async () => {

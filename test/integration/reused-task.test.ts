@@ -16,11 +16,11 @@ beforeEach(() => void warnOnce.mockClear());
 const codes = (): string[] => warnOnce.mock.calls.map(([code]) => code);
 const WARNED = ['REARGUARD_REUSED_TASK'];
 
-/** Its worker is slower than any of the schedulers, so tasks wait. */
+/** Its worker is slower than any of the schedulers, and gets one task at a time, so tasks wait. */
 function open(options?: PoolOptions): Pool<unknown, unknown> {
   const pool = openPool(
     inlineWorker((task: unknown) => nextTurn(task)),
-    { size: 1, checkClones: true, ...options },
+    { size: 1, batch: 1, checkClones: true, ...options },
   );
   onTestFinished(() => pool.close());
   return pool;

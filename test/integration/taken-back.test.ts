@@ -38,7 +38,7 @@ it('a task is begun or taken back, never both and never neither, however two thr
       count(revocable.revoke(1 + (round % 3)));
     }
     const [refused] = await once(worker, 'message');
-    for (const frame of revocable.returned(refused)) if (frame.type === 'returned') count(frame.leases);
+    count(revocable.returned(refused).leases);
   } finally {
     await worker.terminate();
   }

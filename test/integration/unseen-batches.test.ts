@@ -190,3 +190,17 @@ describe.each(POOLS)('$name gives what a plain loop with structuredClone gives',
     );
   });
 });
+
+it.each([{ size: 2 }, { concurrency: 4 }])(
+  'an inline solver may return the promise of a helper (%o)',
+  async (options) => {
+    const reused = new Int32Array(1);
+    const fill = async (n: number) => reused.fill(n);
+    await using pool = openPool(
+      inlineWorker(async (n: number) => fill(n)),
+      { size: 1, ...options },
+    );
+    const tasks = [...Array(100).keys()];
+    expect((await pool.map(tasks)).map(([n]) => n)).toEqual(tasks);
+  },
+);

@@ -45,9 +45,14 @@ export interface InlineLinkConfig {
  * run on the caller's thread: a solver that blocks, blocks everything.
  */
 export function inlineLinks(config: InlineLinkConfig): OpenLink {
-  // The workers share the state of their solver, so they share the gate. A result is seen after two microtasks.
-  const gate = new MicrotaskGate((work) => soon(() => soon(() => soon(work))));
+  // The workers share the state of their solver, so they share the gate.
+  const gate = new MicrotaskGate(afterMicrotasks);
   return (id, events) => new InlineLink(id, events, config, gate);
+}
+
+/** Waits for 32 microtasks, which is ten async functions that return each other. To wait for the last would not work in virtual time. */
+function afterMicrotasks(work: () => void, left = 32): void {
+  soon(left > 1 ? () => afterMicrotasks(work, left - 1) : work);
 }
 
 /** Creates the links of an inline worker. */
@@ -177,7 +182,7 @@ class InlineLink implements Link {
 
   private framesOf(message: UpFrame | Packed): UpFrame[] {
     if (isPacked(message)) return this.answers.receive(message);
-    return message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : [message];
+    return [message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : message];
   }
 
   private receive(frame: UpFrame): void {

@@ -149,7 +149,7 @@ class ThreadLink implements Link {
   private receive(message: unknown): void {
     if (isPacked(message)) return this.report(this.answers.receive(message));
     const frame = message as UpFrame;
-    if (frame.type === 'returned' && this.revocable) return this.report(this.revocable.returned(frame.leases));
+    if (frame.type === 'returned' && this.revocable) return this.events.frame(this.revocable.returned(frame.leases));
     if (frame.type === 'failed') {
       const hook = this.handle.isStarting ? 'setup' : 'onBroadcast';
       return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });

@@ -70,6 +70,10 @@ export interface HostWorker {
   readonly slots: SmallSet<Slot>;
   nextLease: LeaseId;
   lastAnswerAt: number;
+  /** Its leases below this one were asked back, in case a task holds its thread. */
+  reviewedBefore: LeaseId;
+  /** It had not begun some of them, and gets no tasks until it is heard. */
+  isBlocked: boolean;
   /** See `recycle.afterTasks`. */
   remainingTasks: number;
   isRetiring: boolean;
@@ -82,6 +86,8 @@ export const newHostWorker = (id: WorkerId, remainingTasks: number = Number.POSI
   slots: new SmallSet(),
   nextLease: 0,
   lastAnswerAt: 0,
+  reviewedBefore: 0,
+  isBlocked: false,
   remainingTasks,
   isRetiring: false,
   isTerminating: false,

@@ -179,8 +179,8 @@ const running = ({ active, waiting }: Tenant): number => active.size - waiting.s
 
 const comesBefore = (a: Tenant, b: Tenant): boolean => (running(a) - running(b) || a.chargedMs - b.chargedMs) < 0;
 
-const takesTasks = ({ isRetiring, remainingTasks, batches }: HostWorker): boolean =>
-  !isRetiring && remainingTasks > 0 && !batches[0]?.message.alone;
+const takesTasks = ({ isRetiring, isBlocked, remainingTasks, batches }: HostWorker): boolean =>
+  !isRetiring && !isBlocked && remainingTasks > 0 && !batches[0]?.message.alone;
 
 function include<V extends object>(set: SmallSet<V>, value: V, isIn: boolean): void {
   if (isIn) set.add(value);

@@ -35,6 +35,9 @@ import type { LowLatencyHandoff } from './low-latency-handoff.js';
 import { SlotScheduler } from './slot-scheduler.js';
 import { timeLimits } from './time-limits.js';
 
+/** Time in ms after which a task that a worker has not begun in a free place is overdue. */
+const OVERDUE_MS = 20;
+
 export interface TaskRelayConfig {
   readonly clock: SchedulerLike;
   readonly crew: Crew;
@@ -51,12 +54,14 @@ export class TaskRelay {
   readonly scheduler: SlotScheduler;
   readonly limits: DeadlineTimer;
   private readonly wakeUp: DeadlineTimer;
+  private readonly review: DeadlineTimer;
   private readonly config: TaskRelayConfig;
 
   constructor(config: TaskRelayConfig) {
     this.config = config;
     const now = (): number => config.clock.now();
     this.wakeUp = new DeadlineTimer(config.clock, () => void this.scheduler.assign());
+    this.review = new DeadlineTimer(config.clock, () => this.revokeOverdue());
     this.scheduler = new SlotScheduler({
       ...config,
       now,
@@ -73,11 +78,14 @@ export class TaskRelay {
   stopTimers(): void {
     this.limits.disarm();
     this.wakeUp.disarm();
+    this.review.disarm();
   }
 
   /** Takes a frame of a worker. */
   receive(worker: HostWorker, frame: UpFrame): void {
     worker.lastAnswerAt = this.config.clock.now();
+    worker.isBlocked = false;
+    this.reviewLater(worker.lastAnswerAt);
     if (frame.type === 'outcomes') this.answered(worker, frame);
     else if (frame.type === 'returned') this.returned(worker, frame.leases);
     else if (frame.type === 'progress') sendProgress(worker, frame);
@@ -156,6 +164,33 @@ export class TaskRelay {
     for (const slot of [...worker.slots]) this.lose(slot, loss, tags && [...slot.started].flatMap(leasesOf));
   }
 
+  private reviewLater(now: number): void {
+    if (this.config.concurrency > 1 && !this.config.hasWindows()) this.review.arm(now + OVERDUE_MS);
+  }
+
+  /**
+   * While a worker is idle, gives back the tasks that wait in another because a task of another slot blocks its thread.
+   * To the controller they seem to run. Returns when to look again.
+   */
+  private revokeOverdue(): number | undefined {
+    const workers = [...this.scheduler.workers.values()];
+    if (workers.every(({ slots }) => slots.size > 0)) return undefined;
+    const now = this.config.clock.now();
+    let nextAt: number | undefined;
+    for (const worker of workers) {
+      if (worker.slots.size < 2 || worker.reviewedBefore === worker.nextLease) continue;
+      if (now - (worker.batches[1] as Batch).startedAt < OVERDUE_MS) nextAt = now + OVERDUE_MS;
+      else {
+        worker.reviewedBefore = worker.nextLease;
+        const leases = this.config.crew.revokeUnstarted(worker.id, openIn(worker.batches) - 1) ?? [];
+        worker.isBlocked ||= leases.length > 0;
+        this.returned(worker, leases);
+      }
+    }
+    this.scheduler.assign();
+    return nextAt;
+  }
+
   private start(batch: Batch, worker: HostWorker): void {
     const { crew, clock, handoff, hasWindows } = this.config;
     const { frame, timeouts } = batch.message;
@@ -171,6 +206,7 @@ export class TaskRelay {
     crew.send(worker.id, { ...frame, first, values });
     for (const [at, { allowed }] of batch.emitting ?? [])
       crew.send(worker.id, { type: 'credit', lease: first + at, until: allowed });
+    this.reviewLater(batch.startedAt);
     if (timeouts) this.limits.arm(batch.startedAt + timeouts.shortest);
     if (count < size) this.giveBack({ batch, position: count, at: 0, count: size - count });
     handoff?.started(size === 1 && worker.batches.length === 1 && this.scheduler.active.size === 1, clock.now());

@@ -199,7 +199,7 @@ class JitterLink implements Link {
   private receive(message: UpFrame | Packed): void {
     if (isPacked(message)) this.report(this.answers.receive(message));
     else
-      this.report(message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : [message]);
+      this.report([message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : message]);
   }
 
   private report(frames: readonly UpFrame[]): void {

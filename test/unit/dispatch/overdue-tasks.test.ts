@@ -42,6 +42,13 @@ test('a busy worker keeps a task for each of its slots', () => {
   expect([review(planning), review(planning)]).toEqual([[], [2]]);
 });
 
+test('a worker that has not begun the tasks of its free slots gets none until it is heard', () => {
+  const planning = holding(2, { concurrency: 2 });
+  const leased = (commands: Parameters<typeof ofType>[0]) => ofType(commands, 'lease').length;
+  expect(leased(planning.apply({ type: 'taken-back', worker: 1, leases: [2], isUnnoticed: true }))).toBe(0);
+  expect(leased(planning.apply({ type: 'taken-back', worker: 1, leases: [] }))).toBe(1);
+});
+
 test('the reviews end when no task waits in a worker', () => {
   const planning = holding(4);
   planning.answered(1, { first: 1, count: 3, ranMs: 0.003 });

@@ -112,9 +112,8 @@ test.each([
       explore(ofLink, worked.history);
       if (!linked.result || !worked.result) return;
       const { revocable, back } = linked.result;
-      const late = worked.result.flatMap(({ named }) => revocable.returned(named));
-      const all = [...worked.result.flatMap(({ begun }) => begun), ...back];
-      for (const frame of late) if (frame.type === 'returned') all.push(...frame.leases);
+      const late = worked.result.flatMap(({ named }) => revocable.returned(named).leases);
+      const all = [...worked.result.flatMap(({ begun }) => begun), ...back, ...late];
       expect(all.sort((a, b) => a - b)).toEqual(batches.flatMap(({ leases }) => leases));
       ends++;
     };

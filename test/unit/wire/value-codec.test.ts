@@ -1,5 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { createSecretKey } from 'node:crypto';
+import { createHistogram } from 'node:perf_hooks';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -127,6 +128,12 @@ class Tagged {
   }
 }
 
+class Point {
+  x = 1;
+}
+const tagged = (object: object, value: string): object =>
+  Object.defineProperty(Object.assign(object, { field: 1 }), Symbol.toStringTag, { value });
+
 it.each([
   ['numbers at the edges', [-0, Number.NaN, 2 ** 31, -(2 ** 31)]],
   ['texts beyond ASCII', ['ÿ', 'Ā', '\ud800'].flatMap((each) => [1, 50, 20_000].map((count) => each.repeat(count)))],
@@ -144,9 +151,24 @@ it.each([
     runInNewContext('({ map: new Map([[1, [2]]]), date: new Date(3), bytes: new Int8Array(2) })'),
   ],
   ['an instance with a tag', new Tagged()],
+  ['instances that call themselves built-in', ['Date', 'Map', 'Error'].map((tag) => tagged(new Point(), tag))],
+  [
+    'built-in objects that call themselves otherwise',
+    [new Date(5), new Set([1]), /a/].map((each) => tagged(each, 'Own')),
+  ],
   ['an error with a cause', new TypeError('outer', { cause: { inner: new RangeError('inner') } })],
   ['a buffer that can grow', Reflect.construct(ArrayBuffer, [4, { maxByteLength: 8 }])],
 ])('keeps %s', (_what, value) => deepStrictEqual(copy(value), structuredClone(value)));
+
+it('views that overlap take along only what they cover', () => {
+  const memory = new Uint8Array(2 ** 20);
+  const views = copy([0, 8, 900_000, 900_008].map((from) => memory.subarray(from, from + 16)));
+  expect(views.map(({ buffer }) => buffer.byteLength)).toEqual([24, 24, 24, 24]);
+});
+
+it('a histogram of Node arrives as one, although it has a field', () => {
+  expect(copy(createHistogram()).percentile).toBeTypeOf('function');
+});
 
 it('a Buffer stays one, wherever it is, and takes nothing of its pool along', () => {
   const error = copy(

@@ -20,6 +20,7 @@ export function onAnswer(state: PlanState, event: Answered, commands: Command[])
   markWorkerChanged(state, worker);
   const tasks = settleLeases(worker, event.leases, event.values.length);
   worker.lastAnswerAt = event.at;
+  worker.isBlocked = false;
   resetBusyEstimate(worker, event.at);
   if (event.unsent) refundTasks(worker, tasks.length);
   if (worker.unanswered === 0) worker.runsSuspect = false;

@@ -8,7 +8,7 @@ import { settleCharge } from '../rules/fairness.js';
 /** Puts tasks that a worker had not started back at the head of the queue. This does not count as an attempt. */
 export function onTasksReturned(
   state: PlanState,
-  { worker: id, leases, waitMs }: PlanEvent & { type: 'taken-back' },
+  { worker: id, leases, waitMs, isUnnoticed }: PlanEvent & { type: 'taken-back' },
   commands: Command[],
 ): void {
   const worker = state.workers.get(id);
@@ -30,5 +30,7 @@ export function onTasksReturned(
       commands.push({ type: 'delay', task, afterMs });
     } else feed.queue.putBack([task]);
   }
+  worker.isBlocked =
+    isUnnoticed === true && (worker.isBlocked || (leases.length > 0 && worker.unanswered < state.concurrency));
   if (worker.unanswered === 0) worker.runsSuspect = false;
 }

@@ -108,6 +108,8 @@ export type PlanEvent =
       readonly type: 'taken-back';
       readonly worker: WorkerId;
       readonly leases: LeaseId[];
+      /** They were taken through shared memory, and the worker has not noticed yet. */
+      readonly isUnnoticed?: true;
       /** How long each must still wait for a retry that an earlier controller has planned. */
       readonly waitMs?: readonly number[] | undefined;
     }

@@ -37,7 +37,7 @@ function countWorker(state: PlanState, worker: WorkerLedger): void {
   const exists = state.workers.get(id) === worker;
   const unanswered = exists ? worker.unanswered : 0;
   const abandoned = exists ? worker.abandoned.size : 0;
-  const canTakeTasks = exists && accepting && !runsSuspect;
+  const canTakeTasks = exists && accepting && !runsSuspect && !worker.isBlocked;
   if (exists && worker.pendingRevocations > 0) revokingWorkers.add(id);
   else if (revokingWorkers.size > 0) revokingWorkers.delete(id);
   if (unanswered > state.concurrency && !isTerminating) overloadedWorkers.set(id, -unanswered);

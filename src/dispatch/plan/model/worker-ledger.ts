@@ -33,6 +33,8 @@ export interface WorkerLedger {
   notRevocableBefore: LeaseId;
   /** The worker had the leases below this one at its last review. */
   reviewedBefore: LeaseId;
+  /** The worker has not begun tasks for its free slots, so something holds its thread. It gets none until it is heard. */
+  isBlocked: boolean;
   /** The worker runs a suspect and must be given nothing else. */
   runsSuspect: boolean;
   /** Number of tasks that may still be handed to the worker; see `recycle.afterTasks`. */
@@ -85,6 +87,7 @@ export function newWorkerLedger(
     pendingRevocations: 0,
     notRevocableBefore: 0,
     reviewedBefore: 0,
+    isBlocked: false,
     runsSuspect: false,
     remainingTasks,
     accepting: true,

@@ -48,5 +48,10 @@ export function hasReadyFeed(state: PlanState, lane: Lane = state): boolean {
 /** Returns the workers of a lane that take tasks and hold fewer than `loadLimit`. */
 export const workersBelow = ({ workers }: PlanState, lane: Lane | undefined, loadLimit: number): WorkerLedger[] =>
   [...workers.values()].filter(
-    (worker) => worker.accepting && !worker.runsSuspect && worker.unanswered < loadLimit && serves(worker, lane),
+    (worker) =>
+      worker.accepting &&
+      !worker.runsSuspect &&
+      !worker.isBlocked &&
+      worker.unanswered < loadLimit &&
+      serves(worker, lane),
   );
