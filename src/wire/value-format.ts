@@ -59,13 +59,19 @@ export const VIEWS: readonly string[] = [
   'BigUint64Array',
 ];
 
-export type NodeBytes = {
+/** What is needed of `Buffer`, for users without the types of Node. */
+interface BufferClass {
+  from(buffer: ArrayBufferLike, byteOffset: number, length: number): NodeBytes;
+  isBuffer(value: unknown): boolean;
+}
+
+export type NodeBytes = ArrayBufferView & {
   write(text: string, at: number, limit: number | 'utf16le'): number;
   toString(encoding: 'latin1' | 'utf16le', from: number, to: number): string;
 };
 
 // These are undefined in browsers. An import would keep this file out of their bundles.
-export const NodeBuffer: BufferConstructor | undefined = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
+export const NodeBuffer: BufferClass | undefined = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
 const util = globalThis.process?.getBuiltinModule?.('util');
 export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
 

@@ -167,8 +167,8 @@ export class ValueReader {
     if (typeof buffer !== 'object') throw new RangeError('the message has a view without a buffer');
     const View = globalThis[name as 'Uint8Array'];
     const view =
-      name === 'Buffer'
-        ? (format.NodeBuffer as BufferConstructor).from(buffer, from, size)
+      name === 'Buffer' && format.NodeBuffer
+        ? format.NodeBuffer.from(buffer, from, size)
         : new View(buffer, from, size / (View.BYTES_PER_ELEMENT ?? 1));
     this.seen[id] = view;
     return view;
