@@ -67,7 +67,7 @@ export class AnswerReader {
       const value = reader.read();
       const flags = reader.byte();
       const kind = flags & KIND;
-      if (kind === NEXT_RESULT) frames.outcome(RESULT, ++this.lease, 0, value);
+      if (kind === NEXT_RESULT) frames.nextResult(++this.lease, value);
       else if (kind === TIME) frames.addTime(value as number);
       else if (kind === MEMORY) frames.memory = value as MemoryUse;
       else if (kind === PROGRESS) frames.progress(reader.number(), value);
@@ -105,6 +105,13 @@ class FrameBuilder {
     frame.ranMs += ranMs;
     if ((flags & KIND) === FAILURE) frame.failed = added(frame.failed, at);
     else if ((flags & KIND) === END) frame.ended = added(frame.ended, at);
+  }
+
+  /** Adds the result of the lease after that of the outcome before. */
+  nextResult(lease: LeaseId, value: unknown): void {
+    const frame = this.outcomes;
+    if (typeof frame?.leases === 'number' && !frame.times) frame.values.push(value);
+    else this.outcome(RESULT, lease, 0, value);
   }
 
   addTime(ranMs: number): void {

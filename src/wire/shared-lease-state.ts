@@ -24,8 +24,10 @@ export const SINCE = 1;
 export const ABORTED = 2;
 export const WAITS = 3;
 
+const MAX_TAG = 2 ** 31 - 1;
+
 /** The tag of a lease in the block. Lease numbers grow without limit, so they are reduced to 31 bits. Tags are still unique: no worker has two billion open leases. */
-export const tagOf = (lease: LeaseId): number => (lease % (2 ** 31 - 1)) + 1;
+export const tagOf = (lease: LeaseId): number => (lease < MAX_TAG ? lease : lease % MAX_TAG) + 1;
 
 /** What a worker writes into a file, because it shares no memory with its link. The file outlives the worker. */
 export interface LeaseFile extends SharedMemory {

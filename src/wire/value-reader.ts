@@ -46,6 +46,7 @@ export class ValueReader {
   }
 
   read(): unknown {
+    if (this.bytes[this.at] === format.INTEGER) return this.view.getInt32(this.skip(5) + 1, true);
     this.seenCount = 0;
     const value = this.value(0);
     if (!this.deferred) return value;
@@ -56,7 +57,7 @@ export class ValueReader {
   }
 
   byte(): number {
-    return this.view.getUint8(this.at++);
+    return this.bytes[this.skip(1)] as number;
   }
 
   size(): number {

@@ -15,13 +15,18 @@ import type {
   WorkerCarrier,
   WorkerSource,
 } from '../../platform-types.js';
+import { SpinWait } from '../../spin-wait.js';
 import { noticeOf } from '../../thread-notices.js';
+import { afterMessages } from '../after-messages.js';
 import { compiledFile } from '../compiled-file.js';
 import { MessageReader, toBytes } from './frame-bytes.js';
 import { LinkLeaseFile } from './lease-file.js';
 import { MessageFile, openMessageFile } from './message-file.js';
 import { DOWN, LIFELINE, UP } from './pipe-descriptors.js';
 import { preloadFlags } from './preload.js';
+
+/** How long this thread may stay awake for an answer, in ms. To wake it takes longer than a short call. */
+const SPIN_MS = 0.05;
 
 /** Time that a worker process may live on after it has closed its pipe to the pool, in ms. */
 const CLOSED_MS = 500;
@@ -37,6 +42,8 @@ class WorkerProcess implements WorkerCarrier {
   private child: ChildProcess | undefined;
   private frame: (message: unknown) => void = () => undefined;
   private unreadable: (error: unknown) => void = () => undefined;
+  /** Keeps this thread awake for the answer of a single call, if it is likely to come soon. */
+  private readonly spinWait = new SpinWait(SPIN_MS, () => performance.now(), afterMessages);
   /** What the process reported before it died of it. */
   private fatal: { readonly error: unknown } | undefined;
 
@@ -52,7 +59,10 @@ class WorkerProcess implements WorkerCarrier {
     this.unreadable = unreadable;
     const local: LocalPort = {
       // What would be moved to a thread is copied.
-      post: (message) => this.post(message),
+      post: (message) => {
+        this.post(message);
+        this.spinWait.becameIdle(performance.now());
+      },
       // All messages arrive before the end is reported.
       drain: () => undefined,
       keepProcessAlive: () => undefined,
@@ -132,8 +142,10 @@ class WorkerProcess implements WorkerCarrier {
     const reader = new MessageReader(
       (message) => {
         const notice = noticeOf(message);
-        if (!notice) this.frame(message);
-        else if (notice.type !== 'died') events.message(message);
+        if (!notice) {
+          this.spinWait.gotWork(performance.now());
+          this.frame(message);
+        } else if (notice.type !== 'died') events.message(message);
         else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
       },
       (error) => this.unreadable(error),
