@@ -37,11 +37,16 @@ export class ByteWriter {
   }
 
   number(number: number): void {
-    const isInteger = (number | 0) === number && (number !== 0 || 1 / number > 0);
-    const at = this.reserve(isInteger ? 5 : 9);
-    this.bytes[at] = isInteger ? INTEGER : FLOAT;
-    if (isInteger) this.view.setInt32(at + 1, number, true);
-    else this.view.setFloat64(at + 1, number, true);
+    const at = this.reserve(9);
+    const { view } = this;
+    if ((number | 0) === number && (number !== 0 || 1 / number > 0)) {
+      view.setUint8(at, INTEGER);
+      view.setInt32(at + 1, number, true);
+      this.length = at + 5;
+    } else {
+      view.setUint8(at, FLOAT);
+      view.setFloat64(at + 1, number, true);
+    }
   }
 
   text(text: string): void {

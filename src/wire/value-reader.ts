@@ -3,6 +3,12 @@ import * as format from './value-format.js';
 /** A longer text is made faster by native code. */
 const SHORT_TEXT = 12;
 
+/** Longer lists of keys gain nothing by `intern`. */
+const FEW_KEYS = 8;
+
+/** Returns the one copy of a text that V8 has as the name of a property. Only that is quick as a key. */
+const intern = (key: string): string => Object.keys({ [key]: 0 })[0] as string;
+
 interface Shape {
   readonly keys: readonly string[];
   /** An assignment to one of its keys would reach the prototype, as with `__proto__`. */
@@ -46,9 +52,8 @@ export class ValueReader {
   }
 
   read(): unknown {
-    if (this.bytes[this.at] === format.INTEGER) return this.view.getInt32(this.skip(5) + 1, true);
     this.seenCount = 0;
-    const value = this.value(0);
+    const value = this.member(0);
     if (!this.deferred) return value;
     // The list grows during this loop.
     for (const [tag, container] of this.deferred) this.members(tag, container, 0);
@@ -82,6 +87,11 @@ export class ValueReader {
     return at;
   }
 
+  /** Like `value`, but small enough to be inlined. */
+  private member(depth: number): unknown {
+    return this.bytes[this.at] === format.INTEGER ? this.view.getInt32(this.skip(5) + 1, true) : this.value(depth);
+  }
+
   private value(depth: number): unknown {
     const tag = this.byte();
     switch (tag) {
@@ -92,7 +102,7 @@ export class ValueReader {
       case format.LATIN1:
         return this.text(1);
       case format.RECORD:
-        return this.container(tag, {}, depth);
+        return depth < format.MAX_DEPTH ? this.record(depth + 1) : this.container(tag, {}, depth);
       case format.ARRAY:
         return this.container(tag, [], depth);
       case format.UNDEFINED:
@@ -175,6 +185,12 @@ export class ValueReader {
     return view;
   }
 
+  private record(depth: number): object {
+    const record = this.note({});
+    this.fields(record, depth);
+    return record;
+  }
+
   private container(tag: number, container: object, depth: number): object {
     this.note(container);
     if (depth < format.MAX_DEPTH) this.members(tag, container, depth + 1);
@@ -230,16 +246,19 @@ export class ValueReader {
     }
     // An assignment is several times as fast if it always sees the same key.
     const { length } = keys;
-    if (length > 0) record[keys[0] as string] = this.value(depth);
-    if (length > 1) record[keys[1] as string] = this.value(depth);
-    if (length > 2) record[keys[2] as string] = this.value(depth);
-    for (let at = 3; at < length; at++) record[keys[at] as string] = this.value(depth);
+    if (length > 0) record[keys[0] as string] = this.member(depth);
+    if (length > 1) record[keys[1] as string] = this.member(depth);
+    if (length > 2) record[keys[2] as string] = this.member(depth);
+    for (let at = 3; at < length; at++) record[keys[at] as string] = this.member(depth);
   }
 
   private newShape(): Shape {
     const keys: string[] = [];
     this.list(keys, 0);
-    const shape = { keys, isInherited: keys.some((key) => key in Object.prototype) };
+    const shape = {
+      keys: keys.length <= FEW_KEYS ? keys.map(intern) : keys,
+      isInherited: keys.some((key) => key in Object.prototype),
+    };
     this.shapes.push(shape);
     return shape;
   }

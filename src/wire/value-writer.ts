@@ -56,33 +56,33 @@ export class ValueWriter extends ByteWriter {
    * @param moved - objects that will be transferred with the message
    * @throws DOMException: `DataCloneError`, to which `cloneError` adds the path. Or what a getter throws.
    */
-  write(value: unknown, moved?: TransferList, checkClones: boolean | undefined = this.rules.checkClones): void {
+  write(value: unknown, moved?: TransferList, checkClones?: boolean): void {
     if (typeof value !== 'object' || value === null) return this.value(value, 0);
-    if (moved || !this.flatRecord(value as Record<string, unknown>)) this.anyObject(value, moved, checkClones);
+    const { length, lastKeys } = this;
+    try {
+      if (lastKeys && !moved && this.flatRecord(value as Record<string, unknown>, lastKeys)) return;
+    } catch {
+      // A getter threw, and will again.
+    }
+    this.length = length;
+    this.anyObject(value, moved, checkClones ?? this.rules.checkClones);
   }
 
-  /** Writes a record of numbers and short texts that has the keys of the one before, as most small tasks do. Otherwise it writes nothing. */
-  private flatRecord(record: Record<string, unknown>): boolean {
-    const { length, lastKeys } = this;
-    if (!lastKeys || format.isProxy?.(record) || record.constructor !== Object) return false;
+  /** Writes a record of numbers and short texts that has the keys of the one before, as most small tasks do. Gives up at anything else. */
+  private flatRecord(record: Record<string, unknown>, keys: readonly string[]): boolean {
+    if (format.isProxy?.(record) || record.constructor !== Object) return false;
     let count = 0;
-    let fits = false;
-    try {
-      this.byte(format.RECORD);
-      this.size(this.lastShape);
-      for (const key in record) {
-        // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, but not that of Object.hasOwn
-        if (key !== lastKeys[count++] || !Object.prototype.hasOwnProperty.call(record, key)) return false;
-        const value = record[key];
-        if (typeof value === 'number') this.number(value);
-        else if (typeof value === 'string' && value.length < LARGE) this.text(value);
-        else return false;
-      }
-      fits = count === lastKeys.length;
-      return fits;
-    } finally {
-      if (!fits) this.length = length;
+    this.byte(format.RECORD);
+    this.size(this.lastShape);
+    for (const key in record) {
+      // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, but not that of Object.hasOwn
+      if (key !== keys[count++] || !Object.prototype.hasOwnProperty.call(record, key)) return false;
+      const value = record[key];
+      if (typeof value === 'number') this.number(value);
+      else if (typeof value === 'string' && value.length < LARGE) this.text(value);
+      else return false;
     }
+    return count === keys.length;
   }
 
   private anyObject(value: object, moved: TransferList | undefined, checkClones: boolean | undefined): void {
