@@ -2,6 +2,8 @@ import { FLOAT, INTEGER, LATIN1, NodeBuffer, type NodeBytes, UTF16 } from './val
 
 /** A longer text is copied faster by native code. */
 const SHORT_TEXT = 32;
+/** A text of this length becomes a `Buffer` without new memory. */
+const SHORT_MESSAGE = 2048;
 
 /** Writes numbers and texts into memory that grows as needed. */
 export class ByteWriter {
@@ -87,9 +89,22 @@ export class ByteWriter {
   /** Returns a copy of what was written, and begins anew. */
   protected takeBytes(): Uint8Array {
     const bytes = this.bytes.slice(0, this.length);
+    this.restart();
+    return bytes;
+  }
+
+  /** The same as a text, if that is short and this is Node. */
+  protected takeText(): string | undefined {
+    if (!NodeBuffer || this.length > SHORT_MESSAGE) return undefined;
+    const { buffer, byteOffset } = this.bytes;
+    const text = NodeBuffer.from(buffer, byteOffset, this.length).toString('latin1', 0, this.length);
+    this.restart();
+    return text;
+  }
+
+  private restart(): void {
     this.length = 0;
     if (!this.isAtHome) this.use(this.home);
-    return bytes;
   }
 
   private wideText(text: string, tagAt: number, at: number): void {

@@ -31,6 +31,7 @@ export function packDown(frame: DownFrame, writer: ValueWriter, moved?: Transfer
     writer.number(credit);
     writer.write(ids);
     if (hasRare) writer.write({ attempts, skips, carried, solver, refusal }, undefined, false);
+    writer.size(values.length);
     for (let at = 0; at < values.length; at++) writer.write(values[at], moved);
   } catch (error) {
     writer.take();
@@ -52,8 +53,8 @@ function unpackTasks(reader: ValueReader): TasksFrame {
   const credit = reader.number();
   const ids = reader.read() as TasksFrame['ids'];
   const { attempts, skips, carried, solver, refusal } = (flags & HAS_RARE ? reader.read() : {}) as Rare;
-  const values: unknown[] = [];
-  while (!reader.isAtEnd) values.push(reader.read());
+  const values = new Array<unknown>(reader.size());
+  for (let at = 0; at < values.length; at++) values[at] = reader.read();
   const timed = (flags & TIMED) > 0;
   const isMoved = (flags & MOVED) > 0;
   return { type: 'tasks', first, values, ids, credit, attempts, timed, skips, carried, solver, refusal, isMoved };

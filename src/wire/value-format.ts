@@ -1,8 +1,8 @@
 /**
  * Values as bytes. A list also holds the _natives_: parts that only the structured clone of the platform can carry, such
- * as shared memory, or that it carries faster, such as large buffers.
+ * as shared memory, or that it carries faster, such as large buffers. Beside them, a few bytes travel as a text.
  */
-export type Packed = Uint8Array | [bytes: Uint8Array, ...natives: unknown[]];
+export type Packed = Uint8Array | [bytes: Uint8Array | string, ...natives: unknown[]];
 
 export const isPacked = (message: unknown): message is Packed => ArrayBuffer.isView(message) || Array.isArray(message);
 
@@ -62,6 +62,7 @@ export const VIEWS: readonly string[] = [
 /** What is needed of `Buffer`, for users without the types of Node. */
 interface BufferClass {
   from(buffer: ArrayBufferLike, byteOffset: number, length: number): NodeBytes;
+  from(text: string, encoding: 'latin1'): Uint8Array;
   isBuffer(value: unknown): boolean;
 }
 

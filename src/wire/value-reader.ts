@@ -44,7 +44,8 @@ export class ValueReader {
 
   /** Goes on in a message that begins with the one before. */
   extend(message: format.Packed): void {
-    const bytes = Array.isArray(message) ? message[0] : message;
+    const first = Array.isArray(message) ? message[0] : message;
+    const bytes = typeof first === 'string' ? (format.NodeBuffer?.from(first, 'latin1') as Uint8Array) : first;
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.buffer = undefined;

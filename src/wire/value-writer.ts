@@ -112,13 +112,13 @@ export class ValueWriter extends ByteWriter {
   /** Returns the message, and begins the next. */
   take(): format.Packed {
     const { natives } = this;
-    const bytes = this.takeBytes();
     this.shapes.reset(0);
     this.lastKeys = undefined;
-    if (natives.length === 0) return bytes;
+    if (natives.length === 0) return this.takeBytes();
     this.natives = [];
     this.attached = undefined;
-    return [bytes, ...natives];
+    // While large buffers come and go, V8 collects all garbage whenever a new one is made, however small.
+    return [(this.rules.remote ? undefined : this.takeText()) ?? this.takeBytes(), ...natives];
   }
 
   private undo(length: number, natives: number, shapes: number): void {

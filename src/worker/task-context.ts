@@ -29,6 +29,8 @@ export class RunningTask implements TaskContext {
   constructor(frame: TasksFrame, at: number, worker: TaskWorker, place: number, startedAt: number) {
     this.lease = frame.first + at;
     this.place = place;
+    // V8 would give a field that has only ever held numbers a box of its own, in each task and for each reading.
+    this.startedAt = undefined as never;
     this.startedAt = startedAt;
     this.children = undefined;
     this.progress = undefined;

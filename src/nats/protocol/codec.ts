@@ -23,7 +23,7 @@ const isLarge = (native: unknown): native is ArrayBuffer =>
 export function encodeParts(value: unknown, writer: ValueWriter = newWriter()): Parts {
   writer.write(value);
   const packed = writer.take();
-  const [bytes, ...natives] = Array.isArray(packed) ? packed : [packed];
+  const [bytes, ...natives] = (Array.isArray(packed) ? packed : [packed]) as [Uint8Array, ...unknown[]];
   const prefix = Buffer.alloc(PREFIX_BYTES);
   prefix.writeUInt32BE(bytes.length);
   if (natives.length === 0) return [joined([prefix, bytes])];
