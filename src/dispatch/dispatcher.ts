@@ -105,7 +105,7 @@ export class Dispatcher {
   }
 
   /** Processes the events that wait. */
-  flush(): void {
+  private flush(): void {
     if (this.busy || this.events.length === 0) return;
     this.busy = true;
     try {

@@ -14,7 +14,7 @@ import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
 import { type EarlyEnd, incompleteError } from './incomplete-stream-error.js';
 import { OutcomeRelay } from './outcome-relay.js';
 import type { Ending, FeedHandle, FeedRequest } from './pool-types.js';
-import { ReuseWatch } from './reuse-watch.js';
+import { ReuseWatch } from './reused-task-warning.js';
 import { NO_SOURCE } from './run-calls.js';
 
 /** The parts of the pool that a feed uses. */

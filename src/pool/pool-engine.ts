@@ -20,7 +20,7 @@ import { Feeds, type FeedsConfig } from './feeds.js';
 import type { EarlyEnd } from './incomplete-stream-error.js';
 import { nextPhase, takesTasks } from './pool-phase.js';
 import type { Ending, FeedHandle, FeedRequest, PoolCore, WindowIntake } from './pool-types.js';
-import { ReuseWatch } from './reuse-watch.js';
+import { ReuseWatch } from './reused-task-warning.js';
 import { FIFO, RUN_FEED, RunCalls } from './run-calls.js';
 import { Shutdown, type ShutdownConfig } from './shutdown.js';
 import { StatusMetrics } from './status/status-metrics.js';
@@ -149,7 +149,6 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   get queued(): number {
-    this.stages.dispatcher.flush();
     return this.stages.dispatcher.state.totals.queued;
   }
 
@@ -170,7 +169,6 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   status(): PoolStatus {
     const { membership, dispatcher } = this.stages;
-    dispatcher.flush();
     const lingering = this.stages.lingering?.count ?? 0;
     const closing = this.early !== undefined || this.cancelReason !== undefined;
     const { lostWorkers, failedReplacements } = this.workers;
@@ -217,7 +215,6 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   broadcast(message: unknown): void {
-    this.stages.dispatcher.flush();
     this.stages.crew.broadcast(cloneOption('message', message, this.cloneRules));
   }
 

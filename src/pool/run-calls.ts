@@ -5,7 +5,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { FeedPorts } from '../dispatch/feed-ports.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
 import { AbortableCalls } from './abort-calls.js';
-import type { ReuseWatch } from './reuse-watch.js';
+import type { ReuseWatch } from './reused-task-warning.js';
 
 /** Id of the feed that holds the `run()` calls that name no solver. It has no scheduler, so it is not a member of the quorum. */
 export const RUN_FEED: FeedId = 0;

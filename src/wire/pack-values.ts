@@ -1,5 +1,6 @@
 import type { TransferList } from '../contract/transfer-list.js';
 import { type CloneRoot, cloneError } from './clone-error.js';
+import { tagOf } from './clone-fault.js';
 import type { CloneRules, Packed } from './value-format.js';
 import { ValueReader } from './value-reader.js';
 import { ValueWriter } from './value-writer.js';
@@ -46,9 +47,9 @@ const MIN_MOVED_BYTES = 128 * 1024;
 /** Returns the objects of a transfer list that are worth moving, or that cannot be copied. Undefined if there are none. */
 export function toMove(list: TransferList | undefined): TransferList | undefined {
   const moved = list?.filter((item) => {
-    const tag = Object.prototype.toString.call(item);
-    if (tag === '[object ArrayBuffer]') return (item as ArrayBuffer).byteLength >= MIN_MOVED_BYTES;
-    return tag !== '[object SharedArrayBuffer]';
+    const tag = tagOf(item);
+    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_MOVED_BYTES;
+    return tag !== 'SharedArrayBuffer';
   });
   return moved?.length ? [...new Set(moved)] : undefined;
 }

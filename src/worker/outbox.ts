@@ -1,5 +1,7 @@
 import type { LeaseId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
+import { cloneError } from '../wire/clone-error.js';
+import type { WorkerInit } from '../wire/handshake.js';
 import {
   END,
   FAILURE,
@@ -11,9 +13,7 @@ import {
   RESULT,
   TIME,
   TIMED,
-} from '../wire/answer-codec.js';
-import { cloneError } from '../wire/clone-error.js';
-import type { WorkerInit } from '../wire/handshake.js';
+} from '../wire/outbox-reader.js';
 import { toMove } from '../wire/pack-values.js';
 import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from '../wire/shared-memory.js';
 import { ValueWriter } from '../wire/value-writer.js';

@@ -9,10 +9,10 @@ import type {
   ThreadOptions,
   WorkerSource,
 } from '../../runtime/platform-types.js';
-import { AnswerReader } from '../../wire/answer-codec.js';
 import { decodeError } from '../../wire/decode-registered-error.js';
 import { packDown } from '../../wire/frame-codec.js';
 import type { WorkerInit } from '../../wire/handshake.js';
+import { AnswerReader } from '../../wire/outbox-reader.js';
 import { pack } from '../../wire/pack-values.js';
 import {
   createLeaseBlock,

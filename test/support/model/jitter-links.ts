@@ -1,8 +1,8 @@
 import type { SolverModule } from '../../../src/contract/solver.js';
 import type { LeaseId } from '../../../src/contract/task.js';
 import type { Link, LinkEvents, OpenLink } from '../../../src/link/link.js';
-import { AnswerReader } from '../../../src/wire/answer-codec.js';
 import { packDown, unpackDown } from '../../../src/wire/frame-codec.js';
+import { AnswerReader } from '../../../src/wire/outbox-reader.js';
 import {
   createLeaseBlock,
   markAborted,

@@ -1,6 +1,6 @@
 import type { Solve, SolverHooks } from '../../../src/contract/solver.js';
-import { AnswerReader } from '../../../src/wire/answer-codec.js';
 import type { WorkerInit } from '../../../src/wire/handshake.js';
+import { AnswerReader } from '../../../src/wire/outbox-reader.js';
 import { createLeaseBlock } from '../../../src/wire/shared-lease-state.js';
 import { isPacked } from '../../../src/wire/value-format.js';
 import type { DownFrame, MemoryUse, OutcomesFrame, TasksFrame, UpFrame } from '../../../src/wire/worker-frames.js';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { AnswerReader } from '../../../src/wire/answer-codec.js';
 import { decodeError } from '../../../src/wire/decode-error.js';
 import type { WorkerInit } from '../../../src/wire/handshake.js';
+import { AnswerReader } from '../../../src/wire/outbox-reader.js';
 import { createSharedBuffer, ThreadMemory } from '../../../src/wire/shared-memory.js';
 import type { Packed } from '../../../src/wire/value-format.js';
 import type { EncodedError, UpFrame } from '../../../src/wire/worker-frames.js';

@@ -15,8 +15,7 @@ import { failForGood, recordFailure } from './fail-attempt.js';
  * workers. Tasks that only waited in the worker go back to the head of the queue and lose nothing.
  *
  * If it is unknown what was running, only a task that was alone in the worker is blamed, and all others become
- * suspects. If the worker was terminated by force,
- * because of a task that had its outcome, no task is blamed.
+ * suspects. If the worker was terminated by force, because of a task that had its outcome, no task is blamed.
  *
  * With any loss, a task that cannot be rerun (`cannotRerun`) fails.
  */
