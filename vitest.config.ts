@@ -20,7 +20,7 @@ import { ProjectSequencer } from './scripts/test-sequencer.mjs';
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /** Tests import the sources. The worker threads that they start run without Vite, so there the same names resolve to `dist`. */
-const alias = [
+export const alias = [
   { find: /^rearguard$/, replacement: at('src/index.ts') },
   { find: /^rearguard\/worker$/, replacement: at('src/worker.ts') },
   { find: /^rearguard\/testing$/, replacement: at('src/testing.ts') },
@@ -97,10 +97,10 @@ function unit() {
 
 /** The pages of the documentation site are tested in Chromium only: they use nothing that differs between browsers. */
 const ONLY_CHROMIUM = [
-  'test/browser/site.test.ts',
-  'test/browser/comlink.test.ts',
-  'test/browser/report.test.ts',
-  'test/browser/board.test.ts',
+  'test/compat/browser/site.test.ts',
+  'test/compat/browser/comlink.test.ts',
+  'test/compat/browser/report.test.ts',
+  'test/compat/browser/board.test.ts',
 ];
 
 /** The tests in the browsers that are installed. `npm test` says at its end which are missing. In CI, their tests fail. */
@@ -137,7 +137,7 @@ function manyMachines() {
 }
 
 /**
- * The apps of examples/frameworks, whose packages are too large to be among those of this repository.
+ * The apps of test/compat/frameworks, whose packages are too large to be among those of this repository.
  * If they are not installed, their tests are skipped with a message. In CI, those of the main apps fail.
  */
 function frameworks() {
@@ -150,8 +150,8 @@ function frameworks() {
   process.env.FRAMEWORKS_LEFT_OUT = 'said';
   if (!withMain && !withServers) return [];
   const { test, ...rest } = project('frameworks', 180_000, 3);
-  const servers = SERVER_APPS.map((app) => `test/frameworks/${app}.test.ts`);
-  const exclude = findBrowser('chromium') === undefined ? ['test/frameworks/angular.test.ts'] : [];
+  const servers = SERVER_APPS.map((app) => `test/compat/frameworks/${app}.test.ts`);
+  const exclude = findBrowser('chromium') === undefined ? ['test/compat/frameworks/angular.test.ts'] : [];
   if (!withServers) exclude.push(...servers);
   const include = withMain ? test.include : servers;
   return [{ ...rest, test: { ...test, include, exclude, expect: { poll: { timeout: 60_000 } } } }];
@@ -197,7 +197,7 @@ function consumers() {
   if (!leftOut || areRequired) {
     const { test, ...rest } = project('consumers', 300_000, 0);
     // These also run in other versions of Node. `runtimes` says if they are missing.
-    const exclude = !whyLeftOut() || areRequired ? [] : ['test/consumers/packagers.test.ts'];
+    const exclude = !whyLeftOut() || areRequired ? [] : ['test/compat/consumers/packagers.test.ts'];
     return [{ ...rest, test: { ...test, exclude } }];
   }
   if (!process.env.CONSUMERS_LEFT_OUT) console.log(leftOut);

@@ -1,6 +1,6 @@
 // Measures memory against the number of tasks: samples the heap during one million tiny tasks from a generator.
-//   npm run bench:memory                 a million
-//   npm run bench:memory -- 10000000     as many as you like
+//   node --expose-gc bench/memory.mjs                 a million
+//   node --expose-gc bench/memory.mjs 10000000     as many as you like
 import { workerPool } from '../dist/node/index.js';
 
 const total = Number(process.argv[2] ?? 1_000_000);
@@ -10,7 +10,7 @@ if (!Number.isSafeInteger(total) || total < SAMPLES) {
   process.exit(2);
 }
 if (typeof globalThis.gc !== 'function') {
-  console.error('run it with node --expose-gc, as npm run bench:memory does');
+  console.error('run it with node --expose-gc');
   process.exit(2);
 }
 

@@ -19,8 +19,6 @@ const BROWSERS = {
   },
 };
 
-export const BROWSER_NAMES = Object.keys(BROWSERS);
-
 /** Returns the path in CHROMIUM_BIN or FIREFOX_BIN, or else the first such browser on the PATH, or undefined if there is none. */
 export function findBrowser(name, env = process.env) {
   const { variable, names, elsewhere } = BROWSERS[name];
@@ -31,13 +29,13 @@ export function findBrowser(name, env = process.env) {
   return candidates.find(isExecutable);
 }
 
-/** One line that says which tests were left out, and how to run them. */
+/** One line that says why a browser was not found, and how to get it. */
 export function withoutBrowser(name, env = process.env) {
   const { title, variable, debian } = BROWSERS[name];
   const why = env[variable]
     ? `${variable} is ${env[variable]}, which cannot be run`
     : `there is no ${title} on the PATH`;
-  return `The tests in ${title} were left out: ${why}. Install it (Debian: apt-get install ${debian}), or name another in ${variable}.`;
+  return `${title} is needed, but ${why}. Install it (Debian: apt-get install ${debian}), or name another in ${variable}.`;
 }
 
 function isExecutable(file) {

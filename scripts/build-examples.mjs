@@ -1,21 +1,15 @@
-// Compiles examples/**/*.ts into build/examples; needs dist. Files that are not TypeScript are copied beside them.
-// Vite builds the pages, and the apps of frameworks build themselves.
-import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
-import { extname, join, sep } from 'node:path';
+// Compiles the examples and the programs of the pages into `build`, and copies the other files beside them.
+// Their types are checked elsewhere: some import packages that only `npm run test:compat` installs.
+import { execFileSync } from 'node:child_process';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 
-const PAGES = ['browser', 'vite', 'frameworks'].map((folder) => join('examples', folder, sep));
-const files = existsSync('examples') ? readdirSync('examples', { recursive: true, withFileTypes: true }) : [];
-const sources = files
-  .filter((entry) => entry.isFile())
-  .map((entry) => join(entry.parentPath, entry.name))
-  .filter((file) => !PAGES.some((folder) => file.startsWith(folder)));
-
-if (sources.some((file) => extname(file) === '.ts')) {
-  rmSync('build/examples', { recursive: true, force: true });
-  const tsc = spawnSync(process.execPath, ['node_modules/@typescript/native/bin/tsc', '-p', 'examples/tsconfig.json'], {
-    stdio: 'inherit',
+for (const folder of ['examples', 'docs/snippets']) {
+  rmSync(join('build', folder), { recursive: true, force: true });
+  cpSync(folder, join('build', folder), {
+    recursive: true,
+    filter: (file) => !/\.ts$|tsconfig|node_modules/.test(file),
   });
-  for (const file of sources.filter((name) => extname(name) !== '.ts')) cpSync(file, join('build', file));
-  process.exitCode = tsc.status ?? 1;
+  const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', folder, '--noCheck'];
+  execFileSync(process.execPath, tsc, { stdio: 'inherit' });
 }

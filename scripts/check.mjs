@@ -1,22 +1,19 @@
-// Runs every check that a change must pass. Prints one line per step, and the output of a step only if it fails.
+// Runs the checks that are no tests. Prints one line per step, and the output of a step only if it fails.
 //   npm run check                    all steps
-//   npm run check -- --without test  all but some (comma-separated)
+//   npm run check -- --without docs  all but some (comma-separated)
 //   npm run check -- --only lint,arch
 import { spawn } from 'node:child_process';
 
 // Steps that are quick and likely to fail come first. The steps after build need dist.
 const STEPS = {
-  lint: 'lint',
-  spelling: 'spelling',
-  build: 'build',
-  typecheck: 'typecheck:tests',
-  arch: 'arch',
-  unused: 'unused',
-  size: 'size',
-  api: 'api',
-  docs: 'docs',
-  package: 'package',
-  test: 'test',
+  lint: 'biome check --error-on-warnings .',
+  build: 'npm run -s build',
+  typecheck: 'tsc -p test && tsc -p examples --noEmit',
+  arch: 'npm run -s arch',
+  unused: 'knip --config scripts/knip.json',
+  size: 'npm run -s size',
+  api: 'npm run -s api',
+  docs: 'npm run -s docs',
 };
 
 function named(flag) {
@@ -35,10 +32,10 @@ const only = named('--only');
 const without = named('--without') ?? [];
 const steps = Object.keys(STEPS).filter((name) => (only?.includes(name) ?? true) && !without.includes(name));
 
-function run(script) {
+function run(command) {
   return new Promise((resolve) => {
     const stdio = ['ignore', 'pipe', 'pipe'];
-    const child = spawn('npm', ['run', '--silent', script], { stdio, shell: process.platform === 'win32' });
+    const child = spawn(command, { stdio, shell: true });
     let said = '';
     const listen = (stream) => stream.setEncoding('utf8').on('data', (text) => (said += text));
     listen(child.stdout);

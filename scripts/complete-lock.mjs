@@ -1,4 +1,4 @@
-// Completes package-lock.json after the dependencies have changed: `npm run lock`.
+// Completes package-lock.json in the current folder, after its dependencies have changed.
 // If a registry lacks the binaries of other platforms, npm leaves them out of the lock file, and `npm ci` then rejects it.
 import { readFileSync, writeFileSync } from 'node:fs';
 

@@ -1,5 +1,5 @@
 // Draws the marble diagrams of the documentation: docs/marbles/*.txt into *.svg, for light and dark pages.
-//   npm run marbles
+//   node scripts/draw-marbles.mjs
 //
 // A diagram is a title, an empty line, and rows that begin in the same column. A letter is a task and its capital is the result. `|` is the end, `#` an error,
 // `!` a call, and `(…)` groups events of one moment. In a row with `=` a letter begins a bar, which ends before `-`, at the next letter, or in failure at `!`.

@@ -15,7 +15,7 @@ const CACHE = fileURLToPath(new URL('../.cache/nats-server', import.meta.url));
 export const CACHED = join(CACHE, 'nats-server');
 export const CACHED_NEWEST = join(CACHE, 'newest', 'nats-server');
 
-export const LEFT_OUT = `many machines: left out, no nats-server ≥ ${LEAST_VERSION}: npm run nats:server`;
+export const NO_SERVER = `there is no nats-server ≥ ${LEAST_VERSION}: npm run nats:server`;
 
 const START_MS = 20_000;
 

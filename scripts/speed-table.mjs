@@ -1,5 +1,5 @@
 // Writes the speed table and charts into docs/comparison.md, from the measurements of `npm run bench -- --save docs/charts/bench.json`.
-//   npm run bench:comparison
+//   node scripts/speed-table.mjs
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 

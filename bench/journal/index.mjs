@@ -1,6 +1,6 @@
 // What a journal costs, how fast a job goes on, and how fast queues are that keep their jobs in SQLite.
 //   npm run bench -- journal [--quick]
-// The queues are dependencies of a package of their own: npm ci --prefix bench/journal. bunqueue needs Bun: npm run runtimes:install.
+// The queues are dependencies of a package of their own: npm ci --prefix bench/journal. bunqueue needs Bun: node test/compat/install.mjs runtimes.
 import { execFile, fork } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -57,7 +57,7 @@ export async function journal(args) {
     }
     for (const [name, command, advice] of [
       ['plainjobs', process.execPath, 'npm ci --prefix bench/journal'],
-      ['bunqueue', bun, 'npm ci --prefix bench/journal && npm run runtimes:install'],
+      ['bunqueue', bun, 'npm ci --prefix bench/journal && node test/compat/install.mjs runtimes'],
     ]) {
       if (!existsSync(here(`node_modules/${name}`)) || !existsSync(command)) {
         add(name, `left out: ${advice}`, '');

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { findNatsServer, LEFT_OUT } from '../../scripts/nats-server.mjs';
+import { findNatsServer, NO_SERVER } from '../../scripts/nats-server.mjs';
 import { NO_REDIS, redisVersion } from '../../scripts/redis-server.mjs';
 import { bare } from './bare.mjs';
 import { printNats } from './print.mjs';
@@ -98,7 +98,7 @@ function choose(values) {
 }
 
 function checkInstalled({ nats: server, redis, before }, rows) {
-  if (!server) throw new Error(LEFT_OUT);
+  if (!server) throw new Error(NO_SERVER);
   if (before && !existsSync(resolve(before, 'dist/node/nats.js')))
     throw new Error(`--before must be a checkout of rearguard that has been built: got ${before}`);
   if (!rows.some(({ other }) => other === 'bullmq')) return;

@@ -1,5 +1,5 @@
-// Draws the pictures of runs: docs/images/*.json into *.svg, for light and dark pages. `npm run pictures:record` runs the pool anew.
-//   npm run pictures
+// Draws the pictures of runs: docs/images/*.json into *.svg, for light and dark pages. `node scripts/pictures/record.mjs` runs the pool anew.
+//   node scripts/pictures/draw.mjs
 import { readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { drawAnimation } from './animation.mjs';

@@ -4,7 +4,7 @@
 export const hostOf = (id) => (typeof id === 'string' ? Number(id.split('.')[0]) : undefined);
 
 /**
- * Reads the events that `npm run pictures:record` has written. Times are milliseconds since the first task was taken.
+ * Reads the events that `node scripts/pictures/record.mjs` has written. Times are milliseconds since the first task was taken.
  * An attempt ends as `done` or `lost`. A new worker has the `slot` of the worker that it replaces.
  */
 export function readRun(events) {

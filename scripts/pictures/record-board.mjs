@@ -1,5 +1,5 @@
 // Takes docs/images/board.jpg: the board of a real run after a minute, in which hosts join.
-//   npm run pictures:board
+//   node scripts/pictures/record-board.mjs
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';

@@ -1,5 +1,5 @@
-// Runs the pool and records what happens, for the pictures in docs/images. `npm run pictures` draws them.
-//   npm run pictures:record [NAME …]
+// Runs the pool and records what happens, for the pictures in docs/images. `node scripts/pictures/draw.mjs` draws them.
+//   node scripts/pictures/record.mjs [NAME …]
 import { spawn } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';

@@ -64,7 +64,7 @@ type Waiting = 'cancel' | 'finish';
  * @returns a function that removes the signal handlers. A drain that has begun continues, without a time limit.
  * @throws OptionError: `pool` is not a pool, or an option is unknown or invalid.
  * @example
- * {@includeCode ../../examples/guides/shutdown.ts}
+ * {@includeCode ../../docs/snippets/guides/shutdown.ts}
  */
 export function drainOnSignals<T, R, S = never>(
   pool: Pool<T, R> | WorkerPool<R> | NamedPool<S>,

@@ -21,7 +21,7 @@ export interface NamedPool<S>
    * time. `maxQueue` counts all calls together.
    *
    * @example
-   * {@includeCode ../../examples/guides/named-solvers.ts}
+   * {@includeCode ../../docs/snippets/guides/named-solvers.ts}
    */
   readonly call: {
     readonly [N in keyof S]: (

@@ -34,7 +34,7 @@ import { reuse } from './shared-pool-hook.js';
  * @throws OptionError: an option is unknown or invalid. No worker was started. If a worker cannot be started later, the
  * calls reject with `SpawnError`.
  * @example
- * {@includeCode ../../examples/guides/first-pool.ts}
+ * {@includeCode ../../docs/snippets/guides/first-pool.ts}
  */
 export function openPool<T, R>(worker: WorkerInput<T, R>, options?: OpenPoolOptions<NoInfer<T>>): Pool<T, R>;
 /**

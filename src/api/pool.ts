@@ -65,7 +65,7 @@ export interface TaskOptions<T = unknown> {
    * Works like `SolveOptions.id` without a journal. Default: the task is always executed.
    *
    * @example
-   * {@includeCode ../../examples/guides/duplicates.ts}
+   * {@includeCode ../../docs/snippets/guides/duplicates.ts}
    */
   readonly id?: string | undefined;
   /**
@@ -78,7 +78,7 @@ export interface TaskOptions<T = unknown> {
    * waits for it. Its `key`, `id` and `priority` apply once the delay is over. Default 0.
    *
    * @example
-   * {@includeCode ../../examples/guides/urgent-and-later.ts}
+   * {@includeCode ../../docs/snippets/guides/urgent-and-later.ts}
    */
   readonly delay?: number | undefined;
   /** The label of the hosts that may run the task. Works like `SolveOptions.on`. Default: any host. */
@@ -143,7 +143,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * prints to the same stream, or when the worker ends. Completes when the pool has ended.
    *
    * @example
-   * {@includeCode ../../examples/guides/logs.ts}
+   * {@includeCode ../../docs/snippets/guides/logs.ts}
    */
   readonly logs$: Observable<LogLine>;
   /** @internal */
@@ -218,7 +218,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * Callers are served in the order in which they asked. Never rejects.
    *
    * @example
-   * {@includeCode ../../examples/guides/room.ts}
+   * {@includeCode ../../docs/snippets/guides/room.ts}
    */
   get room(): Promise<void> {
     return this.core.room();
@@ -248,7 +248,7 @@ export class Pool<T, R> implements AsyncDisposable {
    *
    * Results of child tasks are not returned.
    * @example
-   * {@includeCode ../../examples/guides/first-pool.ts}
+   * {@includeCode ../../docs/snippets/guides/first-pool.ts}
    */
   run(task: T, options?: TaskOptions<T>): Promise<R> {
     return new Promise<R>((resolve, reject) => {
@@ -301,7 +301,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * all tasks that were pulled before.
    * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
    * @example
-   * {@includeCode ../../examples/guides/divisors.ts}
+   * {@includeCode ../../docs/snippets/guides/divisors.ts}
    */
   solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Observable<NoInfer<P>> {
     return this.streams.values(this.core, scheduler, options);
@@ -321,7 +321,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * outcomes of the cancelled tasks.
    * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
    * @example
-   * {@includeCode ../../examples/guides/outcomes.ts}
+   * {@includeCode ../../docs/snippets/guides/outcomes.ts}
    */
   outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): Observable<Outcome<T, R>> {
     return this.streams.outcomes(this.core, scheduler, options);
@@ -345,7 +345,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * Observable of `solve` would complete, and rejects with the same errors, after all results that came before.
    * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
    * @example
-   * {@includeCode ../../examples/guides/for-await.ts}
+   * {@includeCode ../../docs/snippets/guides/for-await.ts}
    */
   iterate<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): AsyncIterableIterator<NoInfer<P>> {
     return this.streams.iteration(this.core, scheduler, options);
@@ -367,7 +367,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * @param options - options of this stream. `priority`, `perKey.fair`, `journal` and `ordered: false` are refused.
    * @returns a promise of the results. It rejects with the errors of `solve`, including `OptionError`.
    * @example
-   * {@includeCode ../../examples/guides/map.ts}
+   * {@includeCode ../../docs/snippets/guides/map.ts}
    */
   async map<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Promise<NoInfer<P>[]> {
     return lastValueFrom(this.streams.inOrder(this.core, scheduler, options).pipe(toArray()));
@@ -389,7 +389,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * it. Writes to a closed pool reject with `PoolClosedError`.
    * @throws OptionError: an option is unknown or invalid.
    * @example
-   * {@includeCode ../../examples/guides/web-streams.ts}
+   * {@includeCode ../../docs/snippets/guides/web-streams.ts}
    */
   transform<P = R>(options?: SolveOptions<T, R, P>): TransformStream<T, NoInfer<P>> {
     return this.streams.transform(this.core, options);
@@ -404,7 +404,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * @param message - any value that can be cloned. It is cloned at once.
    * @throws OptionError: the message cannot be cloned. PoolClosedError: the pool takes nothing new.
    * @example
-   * {@includeCode ../../examples/guides/broadcast.ts}
+   * {@includeCode ../../docs/snippets/guides/broadcast.ts}
    */
   broadcast(message: unknown): void {
     const refused = this.core.refusal();
@@ -422,7 +422,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * @returns a promise of the profile, as JSON text. It rejects with `OptionError` if an option is invalid, and with
    * `RearguardError` if the worker ends before, or if workers cannot be profiled here.
    * @example
-   * {@includeCode ../../examples/guides/profile.ts}
+   * {@includeCode ../../docs/snippets/guides/profile.ts}
    */
   async profile(options?: ProfileOptions): Promise<string> {
     const { ms, worker } = checkAll(options, PROFILE_RULES);
@@ -437,7 +437,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * shows the pause; `close` and `terminate` end it.
    *
    * @example
-   * {@includeCode ../../examples/guides/pause.ts}
+   * {@includeCode ../../docs/snippets/guides/pause.ts}
    */
   pause(): void {
     this.core.pause();

@@ -32,7 +32,7 @@ const REGISTRY = Symbol.for('rearguard.sharedPools');
  * @throws OptionError: `name` is no text, `open` does not return what `openPool` returned in it, or an option of the pool
  * is invalid.
  * @example
- * {@includeCode ../../examples/guides/shared-pool.ts}
+ * {@includeCode ../../docs/snippets/guides/shared-pool.ts}
  */
 export function sharedPool<T, R>(name: string, open: () => Pool<T, R>): Pool<T, R>;
 /**

@@ -56,7 +56,7 @@ export function solveWith<
  * @throws OptionError: an option is unknown or invalid. Thrown when `solveWith` is called with an open pool, and when the
  * operator is applied, by `pipe`, with a worker.
  * @example
- * {@includeCode ../../examples/guides/first-pipeline.ts}
+ * {@includeCode ../../docs/snippets/guides/first-pipeline.ts}
  */
 export function solveWith<T, R, P = R, C = PoolOptions<T>>(
   solver: (Pool<T, R> & HasCrew<C>) | WorkerInput<T, R>,

@@ -75,7 +75,7 @@ export function workerPool<
  * - the reason of the signal, or what `processResult` threw.
  * @throws OptionError: an option is missing, unknown or invalid. Nothing was started.
  * @example
- * {@includeCode ../../examples/readme/stream.ts}
+ * {@includeCode ../../docs/snippets/readme/stream.ts}
  */
 export function workerPool<T, R, P = R>(options: WorkerPoolOptions<T, R, P>): WorkerPool<NoInfer<P>>;
 /**
@@ -91,7 +91,7 @@ export function workerPool<T, R, P = R>(options: WorkerPoolOptions<T, R, P>): Wo
  * @param options - the scheduler, the worker, and all options of `PoolOptions` and `SolveOptions`.
  * @param only - nothing; see `OnlyWithFile`.
  * @example
- * {@includeCode ../../examples/guides/save.ts}
+ * {@includeCode ../../docs/snippets/guides/save.ts}
  */
 export function workerPool<M extends WorkerModule = never, P = ResultOf<M>>(
   options: WorkerPoolOptions<TaskOf<M>, ResultOf<M>, P> & { readonly worker: WorkerOf<M> },

@@ -49,7 +49,7 @@ type Answer = readonly [code: number, body: string, type?: string];
  * @returns a promise that resolves when the port is open. It rejects with `OptionError` if an argument is invalid or the
  * port cannot be opened.
  * @example
- * {@includeCode ../../examples/how-to/hosts/board.ts}
+ * {@includeCode ../../docs/snippets/how-to/hosts/board.ts}
  */
 export async function serveBoard(
   watched: { readonly status$: Observable<PoolStatus | HostStatus> },

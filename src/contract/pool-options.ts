@@ -108,7 +108,7 @@ export interface Rate {
  * **Cancellation** A running task that is cancelled or times out counts until its worker has given it up.
  *
  * @example
- * {@includeCode ../../examples/guides/tenants.ts}
+ * {@includeCode ../../docs/snippets/guides/tenants.ts}
  */
 export interface PerKey {
   /**
@@ -189,7 +189,7 @@ export interface PoolOptions<T = unknown> {
    * Cannot be combined with `batch`, `transfer`, `transferTask`, `affinity` and `perKey.rate`.
    *
    * @example
-   * {@includeCode ../../examples/guides/windows.ts}
+   * {@includeCode ../../docs/snippets/guides/windows.ts}
    */
   readonly window?: WindowOptions<T> | undefined;
   /**
@@ -392,7 +392,7 @@ export interface SolveOptions<T, R, P = R> {
    * queued; what it throws errors the stream. Default: no affinity.
    *
    * @example
-   * {@includeCode ../../examples/guides/affinity.ts}
+   * {@includeCode ../../docs/snippets/guides/affinity.ts}
    */
   affinity?(task: T): unknown;
   /**

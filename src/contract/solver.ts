@@ -59,7 +59,7 @@ export interface TaskContext<T = unknown> {
    *
    * @throws DOMException: `DataCloneError`, if the value cannot be cloned.
    * @example
-   * {@includeCode ../../examples/guides/task-progress.ts}
+   * {@includeCode ../../docs/snippets/guides/task-progress.ts}
    */
   report(value: unknown): void;
 }

@@ -78,7 +78,7 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * the file, if the file is damaged or no journal, if the disk is full, or if a result cannot be written.
  * @throws OptionError: an option is unknown or invalid.
  * @example
- * {@includeCode ../../examples/guides/journal.ts}
+ * {@includeCode ../../docs/snippets/guides/journal.ts}
  */
 export function fileJournal(path: string, options?: FileJournalOptions): FileJournal {
   return journalOn(DISK, path, options);

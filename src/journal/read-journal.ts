@@ -74,7 +74,7 @@ export interface JournalContent extends AsyncIterable<JournalRecord> {
  * @returns the records, as an async iterable that can be read any number of times, and `summary()`. Both reject with
  * `JournalError` if the file cannot be read, is no journal, or is damaged.
  * @example
- * {@includeCode ../../examples/guides/read-journal.ts}
+ * {@includeCode ../../docs/snippets/guides/read-journal.ts}
  */
 export function readJournal(path: string): JournalContent {
   return {

@@ -17,7 +17,7 @@ import type { Solve, Solved, TaskContext } from '../contract/solver.js';
  * @param solve - the solver that you would give to `exposeSolver`.
  * @returns a solver to give to `exposeSolver` instead.
  * @example
- * {@includeCode ../../examples/guides/traced.worker.ts}
+ * {@includeCode ../../docs/snippets/guides/traced.worker.ts}
  */
 export function traced<T, R>(solve: Solve<T, R>): Solve<T, R> {
   return (task, taskContext) => {

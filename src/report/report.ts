@@ -23,7 +23,7 @@ import { type RunRecord, RunRecorder } from './run-recorder.js';
  * @throws OptionError: `pool` is not a pool, or the file cannot be written. If writing fails later, a process warning
  * says so.
  * @example
- * {@includeCode ../../examples/guides/report.ts}
+ * {@includeCode ../../docs/snippets/guides/report.ts}
  */
 export function report(pool: Reportable, file: string | URL): () => void {
   const save = (record: RunRecord): void => {

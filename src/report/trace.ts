@@ -35,7 +35,7 @@ const MOST_ROWS = 1_000;
  * @returns a function that ends the trace, for a pool that stays open.
  * @throws OptionError: `pool` is not a pool, or the file cannot be written.
  * @example
- * {@includeCode ../../examples/guides/report.ts}
+ * {@includeCode ../../docs/snippets/guides/report.ts}
  */
 export function trace(pool: Reportable, file: string | URL): () => void {
   const observer = new AttemptObserver(() => new TraceWriter(openOutput(file)));

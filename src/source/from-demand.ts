@@ -32,7 +32,7 @@ import { isAnyObservable, toObservable } from './to-rxjs-observable.js';
  * emits positive whole numbers. Each is an increment, not a total. It supports one subscriber at a time.
  * @returns a scheduler that can be used for several runs: each run calls `project` again.
  * @example
- * {@includeCode ../../examples/guides/demand.ts}
+ * {@includeCode ../../docs/snippets/guides/demand.ts}
  */
 export function fromDemand<T>(project: (demand$: Observable<number>) => Observable<T>): DemandScheduler<T> {
   return { fromDemand: project };

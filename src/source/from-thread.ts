@@ -60,7 +60,7 @@ const DEFAULT_PATIENCE: SourceStartOptions = { startTimeout: 30_000, stopTimeout
  * thread has ended, then `stopped`. If the thread dies, it is `lost`.
  * @throws OptionError: `worker` is none of the above, or `data` cannot be cloned.
  * @example
- * {@includeCode ../../examples/guides/notes.ts}
+ * {@includeCode ../../docs/snippets/guides/notes.ts}
  */
 export function fromThread<M>(worker: ThreadInput, ...data: DataArgument<DataOf<M>>): ThreadScheduler<ScheduledBy<M>>;
 /**

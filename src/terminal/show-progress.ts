@@ -50,7 +50,7 @@ const LINES_MS = 5_000;
  * has stopped or failed.
  * @throws OptionError: an option is unknown or invalid.
  * @example
- * {@includeCode ../../examples/guides/progress.ts}
+ * {@includeCode ../../docs/snippets/guides/progress.ts}
  */
 export function showProgress(pool: Watched, options?: ProgressOptions): Progress {
   const { screen, unit, details, clear } = checkAll<Checked>(options, RULES);

@@ -32,7 +32,7 @@ export interface InlineWorkerOptions {
  * @returns the worker, to be given as the `worker` of a pool.
  * @throws OptionError: a hook or an option is unknown or invalid, such as a fault of an unknown kind.
  * @example
- * {@includeCode ../../examples/guides/testing.ts}
+ * {@includeCode ../../docs/snippets/guides/testing.ts}
  */
 export function inlineWorker<T, R>(
   solve: Solve<T, R>,

@@ -20,7 +20,7 @@ interface WithTransfer {
  * below 128 KiB are copied, and so is everything that leaves a process.
  * @returns a wrapper around `value`. The solver must return it, or the scheduler yield it, directly. It has the type of `value`, so the result type does not change.
  * @example
- * {@includeCode ../../examples/guides/invert.worker.ts}
+ * {@includeCode ../../docs/snippets/guides/invert.worker.ts}
  */
 export function transfer<T>(value: T, list: TransferList): T {
   return { value, list, [TRANSFER]: true } satisfies WithTransfer as T;

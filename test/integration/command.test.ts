@@ -6,10 +6,10 @@ import { setTimeout as after } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { temporaryFolder } from '../examples/example.js';
 import { endOf, runCommand, startCommand } from '../support/command.js';
 import { gate } from '../support/gate.js';
 import { anyWorker, type Deed, fixture } from '../support/mission.js';
+import { temporaryFolder } from '../support/programs.js';
 
 const worker = fileURLToPath(anyWorker);
 const returnsTask = fileURLToPath(fixture('returns-task.worker.mjs'));

@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { OptionError, RearguardError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { start } from '../examples/example.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { closed, fixture, open, until } from '../support/mission.js';
+import { start } from '../support/programs.js';
 
 expectNothingLeftBehind();
 

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { type Running, start } from '../examples/example.js';
 import { fixture } from '../support/mission.js';
+import { type Running, start } from '../support/programs.js';
 
 const FILE = fileURLToPath(fixture('drains.mjs'));
 

@@ -2,7 +2,7 @@ import { openPool } from 'rearguard';
 import { openNatsPool, serveWorkers } from 'rearguard/nats';
 import { inlineNats, inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { whatTravels } from '../browser/app/travellers.js';
+import { whatTravels } from '../compat/browser/app/travellers.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { anyWorker, type Deed, open } from '../support/mission.js';
 import { travelColumn } from '../support/travel-table.js';

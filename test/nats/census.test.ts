@@ -2,8 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findNatsServer } from '../../scripts/nats-server.mjs';
-import { type Ending, ROOT, start, temporaryFolder } from '../examples/example.js';
 import { natsServer } from '../support/nats/server.js';
+import { type Ending, ROOT, start, temporaryFolder } from '../support/programs.js';
 
 const MAIN = join(ROOT, 'build/examples/many-machines/main.js');
 const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { ROOT, type Running, start, temporaryFolder } from '../examples/example.js';
 import { endOf, runCommand, startCommand, withCommand } from '../support/command.js';
 import { natsServer } from '../support/nats/server.js';
+import { ROOT, type Running, start, temporaryFolder } from '../support/programs.js';
 
 const COMMAND = join(ROOT, 'dist/node/command/rearguard.js');
 const server = natsServer();
@@ -65,7 +65,7 @@ describe('rearguard run --nats', () => {
   });
 
   it('prints the same as on one machine, in the script of the documentation', async () => {
-    const folder = join(ROOT, 'examples/how-to/command');
+    const folder = join(ROOT, 'docs/snippets/how-to/command');
     const remote = start('sh', ['on-hosts.sh'], folder, { PATH: `${withCommand().PATH}`, NATS_URL: server().url });
     const { stdout } = await runCommand(['run', 'tax.worker.js', '--ordered', 'orders.ndjson'], '', folder);
     expect(stdout).not.toBe('');
@@ -99,12 +99,12 @@ describe('rearguard host', () => {
     ],
   ])('with the arguments in %s, works off the lag that a controller shows', async (file, argsIn) => {
     const { url } = server();
-    const read = (name: string): string => readFileSync(join(ROOT, 'examples/how-to/hosts', name), 'utf8');
-    const controller = start('node', ['build/examples/how-to/hosts/board.js'], ROOT, { NATS_URL: url, PORT: '0' });
+    const read = (name: string): string => readFileSync(join(ROOT, 'docs/snippets/how-to/hosts', name), 'utf8');
+    const controller = start('node', ['build/docs/snippets/how-to/hosts/board.js'], ROOT, { NATS_URL: url, PORT: '0' });
     const series = /query: sum\((.*)\)/.exec(read('keda.yaml'))?.[1];
     await expect.poll(() => metricsOf(controller), { timeout: 30_000 }).toContain(`\n${series} 1000\n`);
     const args = [COMMAND, 'host', ...argsIn(read(file)), '--connection', url, '--size', '1', '--run', 'main'];
-    expect((await start('node', args, join(ROOT, 'build/examples/how-to')).ended).code).toBe(0);
+    expect((await start('node', args, join(ROOT, 'build/docs/snippets/how-to')).ended).code).toBe(0);
     expect(await controller.ended).toMatchObject({ code: 0, stdout: expect.stringContaining('1229 primes') });
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { start } from '../examples/example.js';
+import { start } from '../support/programs.js';
 
 test('the simulation of docs/scale.md runs to its end', async () => {
   const { code, stdout } = await start('node', ['bench/index.mjs', 'scale', '--hosts', '3', '--workers', '2']).ended;

@@ -4,7 +4,7 @@ import { connect } from '@nats-io/transport-node';
 import { expect, onTestFinished, test } from 'vitest';
 import { findNatsServer } from '../../scripts/nats-server.mjs';
 import { findServer } from '../../src/command/server/find-server.js';
-import { ROOT, type Running, start, temporaryFolder } from '../examples/example.js';
+import { ROOT, type Running, start, temporaryFolder } from '../support/programs.js';
 
 const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });
 

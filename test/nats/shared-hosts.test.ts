@@ -7,7 +7,7 @@ import { natsServer } from '../support/nats/server.js';
 const nats = natsServer();
 
 function start(name: string, ...args: string[]) {
-  const file = fileURLToPath(new URL(`../../build/examples/shared-hosts/${name}.js`, import.meta.url));
+  const file = fileURLToPath(new URL(`../../build/docs/snippets/shared-hosts/${name}.js`, import.meta.url));
   const env = { ...process.env, NATS_URL: nats().url, PORT: '0' };
   const child = spawn(process.execPath, [file, ...args], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));

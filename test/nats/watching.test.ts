@@ -10,9 +10,9 @@ import { showProgress } from 'rearguard/terminal';
 import { filter, firstValueFrom, type Observable } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startNatsServer } from '../../scripts/nats-server.mjs';
-import { temporaryFolder } from '../examples/example.js';
 import { all, anyWorker, fixture } from '../support/mission.js';
 import { natsServer } from '../support/nats/server.js';
+import { temporaryFolder } from '../support/programs.js';
 
 const server = natsServer();
 let pools = 0;

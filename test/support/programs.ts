@@ -73,9 +73,9 @@ export function start(
   };
 }
 
-/** Starts an example as built, by its path in `examples`. */
+/** Starts an example as built, by its path in the repository. */
 export const startExample = (file: string, ...args: string[]): Running =>
-  start('node', [join(ROOT, 'build/examples', file), ...args]);
+  start('node', [join(ROOT, 'build', file), ...args]);
 
 export const runExample = (file: string, ...args: string[]): Promise<Ending> => startExample(file, ...args).ended;
 

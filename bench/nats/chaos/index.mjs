@@ -1,7 +1,7 @@
 // Tests many machines with faults: kills hosts, the controller, the server, or all of them with SIGKILL, restarts them, and checks every result.
 //   npm run chaos:nats -- [--seed 1] [--seeds 10] [--tasks 1000] [--ms 10] [--kills 5] [--slots 8] [--bytes 0] [--without key,rate]
 import { parseArgs } from 'node:util';
-import { findNatsServer, LEFT_OUT } from '../../../scripts/nats-server.mjs';
+import { findNatsServer, NO_SERVER } from '../../../scripts/nats-server.mjs';
 import { runSeed } from './run.mjs';
 import { FEATURES } from './workload.mjs';
 
@@ -33,7 +33,7 @@ const { version } = findNatsServer({ ...process.env, NATS_URL: '' });
 if (wrong) refuse(`--${wrong[0]} must be a whole number from 0: got ${values[wrong[0]]}`);
 else if (leftOut.some((name) => !FEATURES.includes(name)))
   refuse(`--without takes some of ${FEATURES}: got ${without}`);
-else if (version === undefined) refuse(LEFT_OUT);
+else if (version === undefined) refuse(NO_SERVER);
 else await main();
 
 async function main() {

@@ -1,4 +1,4 @@
-// Draws charts of the measurements into docs/charts/*.svg: npm run bench:charts [-- FILE]. FILE is a file that --save wrote.
+// Draws charts of the measurements into docs/charts/*.svg: npm run bench -- charts [-- FILE]. FILE is a file that --save wrote.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { efficiency, loads as efficiencyLoads } from './efficiency.mjs';

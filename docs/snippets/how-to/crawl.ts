@@ -1,6 +1,6 @@
 import { workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import { claim, claims } from '../crawl/claims.js';
+import { claim, claims } from '../../../examples/crawl/claims.js';
 import { smallSite } from './small-site.js';
 
 const site = await smallSite();

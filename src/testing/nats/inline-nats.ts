@@ -64,7 +64,7 @@ export interface InlineNats {
  * @returns the server. It need not be closed: it has no timers of its own.
  * @throws OptionError: an option is unknown or invalid.
  * @example
- * {@includeCode ../../../examples/guides/lost-host.ts}
+ * {@includeCode ../../../docs/snippets/guides/lost-host.ts}
  */
 export function inlineNats(options?: InlineNatsOptions): InlineNats {
   const conditions = conditionsOf(options);

@@ -27,7 +27,7 @@ import { exposeModule } from './expose-solver.js';
  * @throws TypeError: `solveBatch` is not a function, or a hook is unknown. If a pool started the file, the pool then fails
  * with `SpawnError`.
  * @example
- * {@includeCode ../../../examples/guides/insert.worker.ts}
+ * {@includeCode ../../../docs/snippets/guides/insert.worker.ts}
  */
 export function exposeBatchSolver<T, R>(
   solveBatch: SolveBatch<T, R>,

@@ -27,7 +27,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * On the main thread, and in a thread that no run started (of a test runner, for example), this function only returns the scheduler.
  *
  * @example
- * {@includeCode ../../../examples/guides/notes.worker.ts}
+ * {@includeCode ../../../docs/snippets/guides/notes.worker.ts}
  */
 export function exposeScheduler<T, D = unknown>(tasks: MakeTasks<T, D>): SchedulerModule<T, D> {
   requireFunction('exposeScheduler', tasks);

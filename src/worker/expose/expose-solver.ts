@@ -40,7 +40,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * On the main thread, and in a thread that no pool started (of a test runner, for example), this function only returns the solver.
  *
  * @example
- * {@includeCode ../../../examples/guides/words.worker.ts}
+ * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  */
 export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}): SolverModule<T, R> {
   requireFunction('exposeSolver', solve);

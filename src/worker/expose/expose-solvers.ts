@@ -19,7 +19,7 @@ import { exposeModule } from './expose-solver.js';
  * @throws TypeError: there is no solver, one is not a function, a name cannot be used, or a hook is unknown. If a pool
  * started the file, the pool then fails with `SpawnError`.
  * @example
- * {@includeCode ../../../examples/guides/text.worker.ts}
+ * {@includeCode ../../../docs/snippets/guides/text.worker.ts}
  */
 export function exposeSolvers<S extends Solvers>(solvers: S, hooks: SolverHooks = {}): SolversModule<S> {
   checkHooks(hooks);

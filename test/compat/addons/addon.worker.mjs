@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { exposeSolver } from '../../dist/node/worker.js';
+import { exposeSolver } from '../../../dist/node/worker.js';
 
 const temporaryFolder = () => mkdtempSync(join(tmpdir(), 'addon-'));
 

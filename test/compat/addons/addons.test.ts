@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../examples/example.js';
+import { temporaryFolder } from '../../support/programs.js';
 
 const PROGRAM = fileURLToPath(new URL('./give-up.mjs', import.meta.url));
 

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { BehaviorSubject } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
-import { serveBoard } from '../../src/board/serve-board.js';
-import { hostMember, WITH_HOSTS } from '../support/host-status.js';
+import { serveBoard } from '../../../src/board/serve-board.js';
+import { hostMember, WITH_HOSTS } from '../../support/host-status.js';
 import { startBrowser } from './support/browsers.js';
 
 test('the board fits a phone, is accessible, follows its pool, and says when it gets no answer', async () => {

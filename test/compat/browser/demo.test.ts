@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { BrowserName } from '../../scripts/browsers.mjs';
+import type { BrowserName } from '../../../scripts/browsers.mjs';
 import { ROOT, type Served, serveExample } from './support/app.js';
 import { BROWSERS, startBrowser } from './support/browsers.js';
 
@@ -42,7 +42,10 @@ async function open(options: BrowserContextOptions): Promise<void> {
 /** Starts the browser and serves the demo, and opens the page for each test. */
 function useDemo(way: Way, options: BrowserContextOptions): void {
   beforeAll(async () => {
-    [browser, served] = await Promise.all([startBrowser(way.browser), serveExample('browser', 'build/demo', way)]);
+    [browser, served] = await Promise.all([
+      startBrowser(way.browser),
+      serveExample('examples/browser', 'build/demo', way),
+    ]);
     expect(served.warnings).toEqual([]);
   });
   afterAll(async () => {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { BrowserName } from '../../scripts/browsers.mjs';
+import type { BrowserName } from '../../../scripts/browsers.mjs';
 import { type Served, serveExample, serveExampleDev } from './support/app.js';
 import { BROWSERS, startBrowser } from './support/browsers.js';
 
 const ways: [string, () => Promise<Served>][] = [
-  ['from a build', () => serveExample('vite', 'build/vite')],
-  ['from a dev server', () => serveExampleDev('vite')],
+  ['from a build', () => serveExample('docs/snippets/vite', 'build/vite')],
+  ['from a dev server', () => serveExampleDev('docs/snippets/vite')],
 ];
 
 test.each(ways)('the example of the guide counts the primes below a million, %s', async (_, serve) => {

@@ -17,7 +17,7 @@ let browser: Browser;
 
 /** Writes the report of a run with as many tasks, one of which fails and one of which costs a worker. */
 async function write(name: string, count: number): Promise<void> {
-  const pool = openPool<unknown, unknown>(new URL('../fixtures/any.worker.mjs', import.meta.url), {
+  const pool = openPool<unknown, unknown>(new URL('../../fixtures/any.worker.mjs', import.meta.url), {
     size: 2,
     logs: 'capture',
   });
@@ -90,7 +90,7 @@ test('the charts of millions of tasks have room for their numbers, and short tas
 });
 
 test('the report of a run without tasks says so', async () => {
-  const pool = openPool(new URL('../fixtures/any.worker.mjs', import.meta.url), { size: 1 });
+  const pool = openPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), { size: 1 });
   report(pool, join(HOME, 'none.html'));
   await pool.close();
   const page = await browser.newPage();

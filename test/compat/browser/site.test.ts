@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { runExample } from '../../support/programs.js';
 import { ROOT, type Served, servePreview } from './support/app.js';
 import { startBrowser } from './support/browsers.js';
 
@@ -31,7 +32,8 @@ beforeAll(async () => {
   mkdirSync(HOME, { recursive: true });
   const typedoc = join(ROOT, 'node_modules/typedoc/bin/typedoc');
   const out = join(HOME, 'dist');
-  await promisify(execFile)(process.execPath, [typedoc, '--options', 'docs/typedoc.json', '--out', out], { cwd: ROOT });
+  const args = [typedoc, '--options', 'docs/typedoc.json', '--out', out];
+  expect(await promisify(execFile)(process.execPath, args, { cwd: ROOT })).toEqual({ stdout: '', stderr: '' });
   served = await servePreview(HOME, { isolated: false });
   browser = await startBrowser('chromium');
 });
@@ -40,6 +42,13 @@ afterAll(async () => {
   await served?.close();
 });
 afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
+
+test('no link leads nowhere: not to a page, a picture, or a place in a page', async () => {
+  // The link checker of the examples, on its own documentation.
+  const checked = await runExample('examples/crawl/main.js', join(HOME, 'dist'));
+  expect(checked.stdout).toMatch(/ pages, \d+ links, 0 broken, /);
+  expect(checked.code).toBe(0);
+});
 
 /** A page whose menu is there, so that every script has done its work. */
 async function open(path: string, options: BrowserContextOptions): Promise<Page> {

@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { userEnvironment } from '../package/user-environment.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-export const EXAMPLES: string = join(ROOT, 'examples/bundlers');
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+export const EXAMPLES: string = join(ROOT, 'test/compat/bundlers');
 const TOOLS = fileURLToPath(new URL('./node_modules/', import.meta.url));
 
 /** Where the commands of the examples are: Vite and esbuild are among the packages of the repository. */

@@ -11,16 +11,16 @@ import { installPackage, uninstallPackage } from '../package/install-package.js'
 import { buildAlone, codeIn, copyExample, platformOf, run } from './build-app.js';
 import { withBundlers } from './bundler-table.js';
 
-const PAGE = fileURLToPath(new URL('../../docs/guides/bundlers.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../../docs/guides/bundlers.md', import.meta.url));
 
 /** The bundlers, with the folder of the example and the folder from which their version is read. */
 const BUNDLERS = [
-  { name: 'Vite', folder: 'vite', installed: '../../node_modules/vite' },
+  { name: 'Vite', folder: 'vite', installed: '../../../node_modules/vite' },
   { name: 'webpack', folder: 'webpack', installed: 'node_modules/webpack' },
   { name: 'Rspack', folder: 'rspack', installed: 'node_modules/@rspack/core' },
   { name: 'Rollup', folder: 'rollup', installed: 'node_modules/rollup' },
   { name: 'Parcel', folder: 'parcel', installed: 'node_modules/parcel' },
-  { name: 'esbuild', folder: 'esbuild', installed: '../../node_modules/esbuild' },
+  { name: 'esbuild', folder: 'esbuild', installed: '../../../node_modules/esbuild' },
   { name: 'Bun', folder: 'bun', installed: 'node_modules/@oven/bun-linux-x64' },
 ];
 
@@ -149,7 +149,7 @@ describe('the dev server of Vite', () => {
   });
 });
 
-it('docs/guides/bundlers.md has the table: `npm run test:consumers -- --update`', async () => {
+it('docs/guides/bundlers.md has the table: `npm run test:compat -- --project consumers --update`', async () => {
   const tested = BUNDLERS.map(({ name, folder, installed }) => {
     const manifest = new URL(`./${installed}/package.json`, import.meta.url);
     const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { version: string };

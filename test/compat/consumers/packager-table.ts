@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { withTable } from '../support/generated-table.js';
+import { withTable } from '../../support/generated-table.js';
 import { EXAMPLES } from './packed-app.js';
 
 /** A way of packing, and the folder of its example if it needs one. */

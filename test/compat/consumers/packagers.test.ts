@@ -14,13 +14,13 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUNTIMES } from '../../scripts/runtimes.mjs';
+import { RUNTIMES } from '../../../scripts/runtimes.mjs';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 import { run } from './build-app.js';
 import { withPackagers } from './packager-table.js';
 import { copyExample, makeProject, nodeOf, runWith } from './packed-app.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const PAGE = join(ROOT, 'docs/guides/packagers.md');
 
 let home: string;
@@ -120,7 +120,7 @@ describe.concurrent('a pool runs', () => {
   });
 
   it('where only the files are copied that the program needs, and the worker file', async () => {
-    cpSync(join(ROOT, 'examples/bundlers/node'), join(home, 'needed-files'), { recursive: true });
+    cpSync(join(ROOT, 'test/compat/bundlers/node'), join(home, 'needed-files'), { recursive: true });
     await run('nft', ['build', 'needed-files/main.js'], home);
     cpSync(join(home, 'needed-files/square.worker.js'), join(home, 'dist/needed-files/square.worker.js'));
     const folder = join(alone, 'needed-files');
@@ -141,10 +141,10 @@ describe.concurrent('a pool runs', () => {
   });
 });
 
-it('docs/guides/packagers.md has the table: `npm run test:consumers -- --update`', async () => {
+it('docs/guides/packagers.md has the table: `npm run test:compat -- --project consumers --update`', async () => {
   const version = (folder: string): string =>
     (JSON.parse(readFileSync(join(ROOT, folder, 'package.json'), 'utf8')) as { version: string }).version;
-  const tools = 'test/consumers/node_modules';
+  const tools = 'test/compat/consumers/node_modules';
   const ways = [
     { name: 'Single executable of Node 20, 22, 24 or 26', example: 'single-executable' },
     { name: `Single executable of Bun ${version(`${tools}/@oven/bun-linux-x64`)}`, example: 'bun' },

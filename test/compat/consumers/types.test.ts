@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 
 /** Version 5.4 is the oldest that can read the declarations, because `NoInfer` came with it. */
@@ -38,7 +38,7 @@ const uses = readdirSync(join(ROOT, 'test/types')).filter(
 let home: string;
 beforeAll(async () => {
   home = await installPackage('types');
-  for (const file of program) cpSync(join(ROOT, 'test/package/consumer', file), join(home, file));
+  for (const file of program) cpSync(join(ROOT, 'test/compat/package/consumer', file), join(home, file));
   for (const file of uses) cpSync(join(ROOT, 'test/types', file), join(home, file));
   cpSync(join(HERE, 'every-entry-point.ts'), join(home, 'every-entry-point.ts'));
   for (const name of ['@nats-io', '@opentelemetry']) {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { answersOf, withFeatures } from '../../bench/features/table.mjs';
-import { speedBlock, withSpeed } from '../../scripts/speed-table.mjs';
+import { answersOf, withFeatures } from '../../../bench/features/table.mjs';
+import { speedBlock, withSpeed } from '../../../scripts/speed-table.mjs';
 import { read } from './pages.js';
 
 const PAGE = 'docs/comparison.md';
@@ -39,7 +39,7 @@ it('gives the same answers as the table of the README', () => {
   expect(read(PAGE).split('\n').map(cellsOf)).toEqual(expect.arrayContaining(rows));
 });
 
-it('has the numbers of the last bench that was saved: `npm run bench:comparison`', () => {
+it('has the numbers of the last bench that was saved: `node scripts/speed-table.mjs`', () => {
   expect(read(PAGE)).toBe(withSpeed(read(PAGE)));
 });
 

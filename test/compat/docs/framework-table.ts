@@ -1,9 +1,9 @@
-import { withTable } from '../support/generated-table.js';
+import { withTable } from '../../support/generated-table.js';
 import { read } from './pages.js';
 
 const PLUGIN = '`bundleWorkers.vite()`';
 
-/** The tests of `test/frameworks` run each of them. Its version is that of its example. */
+/** The tests of `test/compat/frameworks` run each of them. Its version is that of its example. */
 const FRAMEWORKS = [
   { name: 'SvelteKit', folder: 'sveltekit', from: '@sveltejs/kit', setting: PLUGIN },
   { name: 'Astro', folder: 'astro', from: 'astro', setting: PLUGIN },
@@ -25,7 +25,7 @@ export const withFrameworks = (page: string): string =>
   withTable(page, 'frameworks', () => [
     ['', 'setting', 'works in development', 'works in production'],
     ...FRAMEWORKS.map(({ name, folder, from, setting, development = 'yes' }) => {
-      const { dependencies, devDependencies } = JSON.parse(read(`examples/frameworks/${folder}/package.json`));
+      const { dependencies, devDependencies } = JSON.parse(read(`test/compat/frameworks/${folder}/package.json`));
       return [`${name} ${{ ...dependencies, ...devDependencies }[from]}`, setting, development, 'yes'];
     }),
   ]);

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { fromDemand, openPool, type Scheduler, workerPool } from 'rearguard';
 import { concatMap, delay, from, type Observable, of, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { drawMarbles } from '../../scripts/draw-marbles.mjs';
+import { drawMarbles } from '../../../scripts/draw-marbles.mjs';
 import { Film, FRAME_MS } from './marbles/film.js';
 import { filesIn, PAGES, read, root } from './pages.js';
 
@@ -40,7 +40,7 @@ const pulled = (text: string, seen: (symbol: string) => void): (() => Generator<
     seen('|');
   };
 
-/** What each diagram shows, done: `npx vitest run --project docs --update` writes text and picture anew. */
+/** What each diagram shows, done: `npm run test:compat -- --project docs --update` writes text and picture anew. */
 const diagrams: Record<string, (film: Film) => Promise<string>> = {
   'worker-pool': (film) => {
     const scheduler = film.show('scheduler', letters('abcd', 2));

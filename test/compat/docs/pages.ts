@@ -3,12 +3,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { withCommand } from '../support/command.js';
+import { withCommand } from '../../support/command.js';
 
 const run = promisify(execFile);
 
 /** The root of the repository, as a URL that ends in a slash. */
-export const root: URL = new URL('../../', import.meta.url);
+export const root: URL = new URL('../../../', import.meta.url);
 export const read = (file: string): string => readFileSync(new URL(file, root), 'utf8');
 
 /** Files under a folder whose name ends in one of `endings`, with their path from the root. */

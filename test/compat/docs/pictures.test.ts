@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { PICTURES } from '../../scripts/pictures/draw.mjs';
-import { readRun } from '../../scripts/pictures/read-run.mjs';
+import { PICTURES } from '../../../scripts/pictures/draw.mjs';
+import { readRun } from '../../../scripts/pictures/read-run.mjs';
 import { filesIn, PAGES, read, root } from './pages.js';
 
 const eventsOf = (name: string) => JSON.parse(read(`docs/images/${name}.json`));

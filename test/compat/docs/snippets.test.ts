@@ -6,7 +6,7 @@ import { filesIn, PAGES, read, root, shownIn, unboundCode, upToDate } from './pa
 const shown = new Set(PAGES.flatMap((page) => shownIn(read(page))));
 
 describe.each(PAGES)('%s', (page) => {
-  // `npx vitest run --project docs --update` brings the page up to date.
+  // `npm run test:compat -- --project docs --update` brings the page up to date.
   it('shows its examples as they are, and what they print', async () => {
     await expect(withFrameworks(await upToDate(read(page)))).toMatchFileSnapshot(fileURLToPath(new URL(page, root)));
   });
@@ -20,11 +20,11 @@ describe.each(PAGES)('%s', (page) => {
 const AROUND = /\/(?:flaky-server|small-site)\.ts$/;
 
 it.each([
-  ...filesIn('examples/guides', '.ts', '.js'),
-  ...filesIn('examples/how-to', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter((file) => !AROUND.test(file)),
-  ...filesIn('examples/landing-page', '.js'),
-  ...filesIn('examples/moving-over', '.js', '.sh'),
-  ...filesIn('examples/readme', '.ts', '.js'),
+  ...filesIn('docs/snippets/guides', '.ts', '.js'),
+  ...filesIn('docs/snippets/how-to', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter((file) => !AROUND.test(file)),
+  ...filesIn('docs/snippets/landing-page', '.js'),
+  ...filesIn('docs/snippets/moving-over', '.js', '.sh'),
+  ...filesIn('docs/snippets/readme', '.ts', '.js'),
 ])('%s is shown somewhere', (file) => {
   expect(shown).toContain(file);
 });

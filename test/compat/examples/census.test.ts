@@ -3,9 +3,9 @@ import { linkSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ROOT, runExample, start, startExample, temporaryFolder } from './example.js';
+import { ROOT, runExample, start, startExample, temporaryFolder } from '../../support/programs.js';
 
-const MAIN = 'census/main.js';
+const MAIN = 'examples/census/main.js';
 const LONGEST_PATH = process.platform === 'darwin' ? 1023 : 4095;
 
 const write = (folder: string, name: string, content: string): void => {
@@ -191,13 +191,7 @@ describe('census', () => {
     const root = temporaryFolder();
     write(root, 'a.txt', 'a');
     const pipe = '"$0" "$1" "$2" | head -n 1';
-    const { stdout, stderr } = await start('sh', [
-      '-c',
-      pipe,
-      process.execPath,
-      join(ROOT, 'build/examples', MAIN),
-      root,
-    ]).ended;
+    const { stdout, stderr } = await start('sh', ['-c', pipe, process.execPath, join(ROOT, 'build', MAIN), root]).ended;
     expect({ stdout, stderr: complaints(stderr) }).toEqual({ stdout: `Census of ${root}\n`, stderr: '' });
   });
 });

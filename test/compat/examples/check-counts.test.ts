@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { checkCounts } from '../../examples/census/check-counts.js';
-import type { PoolStatus } from '../../src/index.js';
+import { checkCounts } from '../../../examples/census/check-counts.js';
+import type { PoolStatus } from '../../../src/index.js';
 
 const CLOSED: PoolStatus = {
   phase: 'stopped',

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { claim, claims } from '../../examples/crawl/claims.js';
-import { runExample, temporaryFolder } from './example.js';
+import { claim, claims } from '../../../examples/crawl/claims.js';
+import { runExample, temporaryFolder } from '../../support/programs.js';
 
 /** Writes pages into a folder of its own. */
 function site(pages: Record<string, string>): string {
@@ -24,7 +24,7 @@ test('visits every page once, however many lead to it, and finds nothing wrong',
     'deep/index.html': link('b.html'),
     'nobody-leads-here.html': link('missing.html'),
   });
-  const { code, stdout, stderr } = await runExample('crawl/main.js', folder);
+  const { code, stdout, stderr } = await runExample('examples/crawl/main.js', folder);
   expect(stderr).toBe('');
   expect(stdout).toMatch(/^4 pages, 10 links, 0 broken, 1 external \(not checked\); \d+\.\d s\n$/);
   expect(code).toBe(0);
@@ -35,7 +35,7 @@ test('prints links to files and places that are not there', async () => {
     'index.html': link('a.html', 'gone.html', 'a.html#nowhere', '../outside.html'),
     'a.html': '<img src="picture.png">',
   });
-  const { code, stdout } = await runExample('crawl/main.js', folder);
+  const { code, stdout } = await runExample('examples/crawl/main.js', folder);
   expect(stdout.split('\n').slice(0, 4)).toEqual([
     'a.html: picture.png: no such file',
     'index.html: gone.html: no such file',
@@ -46,7 +46,7 @@ test('prints links to files and places that are not there', async () => {
 });
 
 test('says what to do where there is no site', async () => {
-  const { code, stderr } = await runExample('crawl/main.js', site({}));
+  const { code, stderr } = await runExample('examples/crawl/main.js', site({}));
   expect(stderr).toContain('npm run docs');
   expect(code).toBe(2);
 });
@@ -54,7 +54,7 @@ test('says what to do where there is no site', async () => {
 test('a chain of pages, each known only to the one before, is followed to its end', async () => {
   const pages = Array.from({ length: 200 }, (_, n) => [`${n}.html`, link(`${n + 1}.html`)]);
   const folder = site({ 'index.html': link('0.html'), ...Object.fromEntries(pages), '200.html': 'the end' });
-  const { stdout } = await runExample('crawl/main.js', folder);
+  const { stdout } = await runExample('examples/crawl/main.js', folder);
   expect(stdout).toMatch(/^202 pages, 201 links, 0 broken/);
 });
 

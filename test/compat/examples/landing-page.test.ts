@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { newProject, ROOT, start } from './example.js';
+import { newProject, ROOT, start } from '../../support/programs.js';
 
-const EXAMPLE = join(ROOT, 'examples/landing-page');
+const EXAMPLE = join(ROOT, 'docs/snippets/landing-page');
 
 const hash = (file: string): string => createHash('sha256').update(readFileSync(file)).digest('hex');
 

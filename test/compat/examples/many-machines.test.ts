@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Ending, ROOT, runExample, start } from './example.js';
+import { type Ending, ROOT, runExample, start } from '../../support/programs.js';
 
-const MAIN = 'many-machines/main.js';
+const MAIN = 'examples/many-machines/main.js';
 
 /** Runs it where there is no server, whatever there is on this machine. */
 const withoutServer = (...args: string[]): Promise<Ending> =>
@@ -11,7 +11,7 @@ const withoutServer = (...args: string[]): Promise<Ending> =>
     'NATS_URL',
     'NATS_SERVER_BIN=/no/such/server',
     process.execPath,
-    join(ROOT, 'build/examples', MAIN),
+    join(ROOT, 'build', MAIN),
     ...args,
   ]).ended;
 

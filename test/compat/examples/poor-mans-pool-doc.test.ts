@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { ROOT } from './example.js';
+import { ROOT } from '../../support/programs.js';
 
 const doc = readFileSync(join(ROOT, 'docs/poor-mans-pool.md'), 'utf8');
 const lines = (text: string): string[] =>

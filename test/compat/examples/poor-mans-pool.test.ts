@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { runExample } from './example.js';
+import { runExample } from '../../support/programs.js';
 
 const RESULT = /^result: (add|sub|mul|div)\((\d+), (\d+)\) = (-?[\d.]+), took time: ~([\d.]+)secs$/;
 
@@ -11,7 +11,7 @@ const compute: Record<string, (a: number, b: number) => number> = {
 };
 
 const run = async (...args: string[]) => {
-  const { code, stdout, stderr } = await runExample('poor-mans-pool/main.js', '--fast', ...args);
+  const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/main.js', '--fast', ...args);
   const [results = '', collected = ''] = stdout.split('\n\n');
   const [heading = '', list = ''] = collected.trimEnd().split('\n');
   return { code, stderr, results: results.split('\n'), heading, list: list.split(', ') };
@@ -58,13 +58,13 @@ describe("poor man's pool", () => {
     [['--seed', 'x'], '--seed must be a whole number from 0: got "x"\n'],
     [['--workers', '0'], '--workers must be a whole number from 1: got "0"\n'],
   ])('refuses %j in one line', async (args, message) => {
-    const { code, stderr, stdout } = await runExample('poor-mans-pool/main.js', ...args);
+    const { code, stderr, stdout } = await runExample('examples/poor-mans-pool/main.js', ...args);
     expect({ code, stderr, stdout }).toEqual({ code: 2, stderr: message, stdout: '' });
   });
 });
 
 test('the cost of the pool is told for five runs, each ended without a poll', async () => {
-  const { code, stdout, stderr } = await runExample('poor-mans-pool/cost.js');
+  const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/cost.js');
   const line = /^[\d,]{5,} tasks a second, first result after \d+ ms, end (\d+) ms after the last result$/;
   const ends = stdout
     .trimEnd()

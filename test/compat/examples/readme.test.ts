@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ROOT } from './example.js';
+import { ROOT } from '../../support/programs.js';
 
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
 
 test.each(['pool.ts', 'stream.ts'])('%s fits in fifteen lines', (file) => {
-  const lines = readFileSync(join(ROOT, 'examples/readme', file), 'utf8')
+  const lines = readFileSync(join(ROOT, 'docs/snippets/readme', file), 'utf8')
     .trimEnd()
     .split('\n');
   expect(lines.length).toBeLessThanOrEqual(15);

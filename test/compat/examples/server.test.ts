@@ -1,12 +1,12 @@
 import { get } from 'node:http';
 import { describe, expect, test } from 'vitest';
-import { type Running, startExample } from './example.js';
+import { type Running, startExample } from '../../support/programs.js';
 
 /** The product of two primes of 21 and 22 digits: nobody lives to see it factored by trial division. */
 const HOPELESS = `${(10n ** 20n + 39n) * (10n ** 21n + 117n)}`;
 
 async function startServer(...args: string[]): Promise<Running & { readonly url: string }> {
-  const server = startExample('operators/server.js', ...args);
+  const server = startExample('examples/operators/server.js', ...args);
   const [, url = ''] = await server.until('stdout', /^listening on (http:\S+)\n/);
   return { ...server, url };
 }

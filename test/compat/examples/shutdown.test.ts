@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { startExample } from './example.js';
+import { startExample } from '../../support/programs.js';
 
 test.each([
   ['SIGTERM', 143],
@@ -7,7 +7,7 @@ test.each([
 ] as const)(
   'at %s the example of the guide drains, and the process ends by itself with code %i',
   async (signal, code) => {
-    const example = startExample('guides/shutdown.js');
+    const example = startExample('docs/snippets/guides/shutdown.js');
     await example.until('stdout', /^working$/m);
     example.signal(signal);
     const ended = await example.ended;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { start } from '../examples/example.js';
+import { start } from '../../support/programs.js';
 import { buildApp } from './build-app.js';
 import { ask } from './requests.js';
 
@@ -8,7 +8,10 @@ test('a Nest app answers, streams, and at SIGTERM answers every open request bef
   const app = start('node', ['dist/main.js'], folder, { PORT: '0' });
   const [, url = ''] = await app.until('stdout', /^listening on (http:\S+)$/m);
 
-  expect(await ask(`${url}/primes/below/100`).answer).toEqual({ status: 200, body: '{"primes":25}' });
+  expect(await ask(`${url}/primes/below/100`).answer).toEqual({
+    status: 200,
+    body: '{"primes":25}',
+  });
   const { body } = await ask(`${url}/primes/stream`).answer;
   expect(body.match(/\d+(?=})/g)).toEqual(['4', '25', '168', '1229']);
 
@@ -18,7 +21,8 @@ test('a Nest app answers, streams, and at SIGTERM answers every open request bef
   // The server has read them when it answers one that was sent later.
   await ask(`${url}/primes/below/10`).answer;
   app.signal('SIGTERM');
-  for (const { answer } of open) expect(await answer).toEqual({ status: 200, body: '{"primes":216816}' });
+  for (const { answer } of open)
+    expect(await answer).toEqual({ status: 200, body: '{"primes":216816}' });
   const { stdout, stderr } = await app.ended;
   expect(stderr).toBe('');
   const [, taken, done] = stdout.match(/(\d+) jobs taken, (\d+) done/) ?? [];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { start } from '../examples/example.js';
+import { start } from '../../support/programs.js';
 import { buildApp } from './build-app.js';
 import { ask } from './requests.js';
 
@@ -18,7 +18,9 @@ test('route handlers of Next.js answer and stream in production, cancel the task
   // This answer never ends by itself.
   const { body } = await fetch(`${url}/primes/stream`);
   const lines = body?.pipeThrough(new TextDecoderStream()).getReader();
-  expect(await lines?.read()).toMatchObject({ value: expect.stringMatching(/^168 primes below 1000\n/) });
+  expect(await lines?.read()).toMatchObject({
+    value: expect.stringMatching(/^168 primes below 1000\n/),
+  });
   await lines?.cancel();
   const status = async () => JSON.parse((await ask(`${url}/primes/status`).answer).body);
   await expect.poll(status).toMatchObject({ phase: 'running', queued: 0, inFlight: 0 });

@@ -1,9 +1,9 @@
-import { RUNTIMES } from '../../scripts/runtimes.mjs';
+import { RUNTIMES } from '../../../scripts/runtimes.mjs';
 
 /** Astro needs the latest version of all: 22.23.4. */
 const isNew = process.versions.node.localeCompare('22.23.4', 'en', { numeric: true }) >= 0;
 
-/** A Node that is new enough for the frameworks. `npm run runtimes:install` installs it. */
+/** A Node that is new enough for the frameworks. `node test/compat/install.mjs runtimes` installs it. */
 export const NODE: string = isNew
   ? process.execPath
   : (RUNTIMES.find(({ name }) => name === 'Node 24')?.command[0] ?? process.execPath);

@@ -1,9 +1,9 @@
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { prepareApp } from '../../scripts/framework-apps.mjs';
-import { freePorts } from '../../scripts/nats-server.mjs';
-import { type Running, start, temporaryFolder } from '../examples/example.js';
+import { freePorts } from '../../../scripts/nats-server.mjs';
+import { type Running, start, temporaryFolder } from '../../support/programs.js';
+import { prepareApp } from './app-copies.mjs';
 import { NODE } from './node-for-servers.js';
 import { ask } from './requests.js';
 
@@ -61,8 +61,16 @@ export async function runInDevelopment(app: ServerApp): Promise<void> {
   await stop(server);
 }
 
-const run = (folder: string, [file = '', ...args]: readonly string[], settings?: Record<string, string>): Running =>
-  start(NODE, [file, ...args], folder, { ASTRO_TELEMETRY_DISABLED: '1', NUXT_TELEMETRY_DISABLED: '1', ...settings });
+const run = (
+  folder: string,
+  [file = '', ...args]: readonly string[],
+  settings?: Record<string, string>,
+): Running =>
+  start(NODE, [file, ...args], folder, {
+    ASTRO_TELEMETRY_DISABLED: '1',
+    NUXT_TELEMETRY_DISABLED: '1',
+    ...settings,
+  });
 
 const primes = async (port: number | undefined): Promise<Record<string, number>> =>
   JSON.parse((await ask(`http://localhost:${port}/primes/100`).answer).body);

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { userEnvironment } from './user-environment.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Makes a project that has the packed package as its user gets it, and more packages. Returns its folder. */
 export async function installPackage(name: string, ...more: readonly string[]): Promise<string> {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ROOT } from '../examples/example.js';
+import { ROOT } from '../../support/programs.js';
 import { userEnvironment } from './user-environment.js';
 
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
@@ -34,7 +34,7 @@ async function type(command: string): Promise<string> {
 
 /** Saves a file as the README shows it. */
 function paste(file: string): string {
-  const code = readme.split(`<!-- file: examples/readme/${file} -->\n\`\`\`ts\n`)[1]?.split('```')[0];
+  const code = readme.split(`<!-- file: docs/snippets/readme/${file} -->\n\`\`\`ts\n`)[1]?.split('```')[0];
   if (code === undefined) throw new Error(`the README does not show ${file}`);
   writeFileSync(join(folder, file), code);
   return code;

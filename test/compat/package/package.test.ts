@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { linksOf } from '../docs/pages.js';
 import { userEnvironment } from './user-environment.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const TSC = join(ROOT, 'node_modules/@typescript/native/bin/tsc');
 const NAMES: Record<string, readonly string[]> = {
   rearguard: [
@@ -85,7 +85,7 @@ beforeAll(async () => {
   const [{ filename, files }] = JSON.parse(report) as [{ filename: string; files: { path: string }[] }];
   tarball = join(home, filename);
   packed = files.map(({ path }) => path);
-  cpSync(join(ROOT, 'test/package/consumer'), home, { recursive: true });
+  cpSync(join(ROOT, 'test/compat/package/consumer'), home, { recursive: true });
   writeFileSync(join(home, 'package.json'), '{ "name": "consumer", "private": true, "type": "module" }');
   const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
   await run('npm', 'install', ...quiet, `./${filename}`, 'rxjs@^7.8.0');

@@ -30,8 +30,8 @@ export interface Run {
 /** Makes a project that has the suite, and the packed package as its user gets it. Returns its folder. */
 export async function installSuite(): Promise<string> {
   const home = await installPackage('runtimes');
-  cpSync(SUITE, join(home, 'runtimes/suite'), { recursive: true });
-  cpSync(fileURLToPath(new URL(`../${CELLS}`, import.meta.url)), join(home, CELLS));
+  cpSync(SUITE, join(home, 'compat/runtimes/suite'), { recursive: true });
+  cpSync(fileURLToPath(new URL(`../../${CELLS}`, import.meta.url)), join(home, CELLS));
   return home;
 }
 
@@ -47,7 +47,7 @@ export function runPromises(
   [program = '', ...args]: readonly string[],
   { file, isolation }: Part,
 ): Promise<Run> {
-  const child = spawn(program, [...args, 'runtimes/suite/run.mjs', file, isolation], {
+  const child = spawn(program, [...args, 'compat/runtimes/suite/run.mjs', file, isolation], {
     cwd: home,
     env: {
       ...userEnvironment(),

@@ -4,13 +4,13 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import pLimit from 'p-limit';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUNTIMES, whyLeftOut } from '../../scripts/runtimes.mjs';
+import { RUNTIMES } from '../../../scripts/runtimes.mjs';
 import { uninstallPackage } from '../package/install-package.js';
 import { withAbilities } from './ability-table.js';
 import { installSuite, type Part, type Run, runPromises, SUITE } from './run-promises.js';
 import { ALSO_FOR_PROCESSES } from './suite/also-for-processes.mjs';
 
-const PAGE = fileURLToPath(new URL('../../docs/guides/runtimes.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../../docs/guides/runtimes.md', import.meta.url));
 
 const files = readdirSync(`${SUITE}promises`);
 /** The names of the promises, by file. Loading a file runs none of them. */
@@ -28,7 +28,6 @@ const namesOf = ({ file, isolation }: Part): string[] => {
 
 let home: string;
 beforeAll(async () => {
-  expect(whyLeftOut(), 'every runtime is installed').toBeUndefined();
   home = await installSuite();
 });
 afterAll(() => home && uninstallPackage(home));
@@ -81,7 +80,7 @@ it('Deno needs only the permission to read files', async () => {
   expect(reports.filter(({ error }) => error)).toEqual([]);
 });
 
-it('docs/guides/runtimes.md shows what differs: `npm run test:runtimes -- --update`', async () => {
+it('docs/guides/runtimes.md shows what differs: `npm run test:compat -- --project runtimes --update`', async () => {
   const abilities = await Promise.all(
     RUNTIMES.map(async ({ name }) => {
       const all = await Promise.all(withThreads.map((part) => runOf(name, part)));

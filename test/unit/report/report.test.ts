@@ -4,7 +4,7 @@ import { NEVER } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { report } from '../../../src/report/report.js';
 import { trace } from '../../../src/report/trace.js';
-import { temporaryFolder } from '../../examples/example.js';
+import { temporaryFolder } from '../../support/programs.js';
 
 describe.each([
   ['report', report],

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { Task } from '../../../src/contract/task.js';
 import { AttemptObserver } from '../../../src/report/attempt-observer.js';
 import { TraceWriter } from '../../../src/report/trace.js';
-import { temporaryFolder } from '../../examples/example.js';
+import { temporaryFolder } from '../../support/programs.js';
 
 interface Event {
   readonly name: string;

@@ -16,7 +16,7 @@ describe.each([
     const env = { [variable]: '/there/is/none', PATH: process.env.PATH };
     expect(findBrowser(name, env)).toBeUndefined();
     expect(withoutBrowser(name, env)).toBe(
-      `The tests in ${title} were left out: ${variable} is /there/is/none, which cannot be run. Install it (Debian: apt-get install ${name === 'firefox' ? 'firefox-esr' : name}), or name another in ${variable}.`,
+      `${title} is needed, but ${variable} is /there/is/none, which cannot be run. Install it (Debian: apt-get install ${name === 'firefox' ? 'firefox-esr' : name}), or name another in ${variable}.`,
     );
   });
 

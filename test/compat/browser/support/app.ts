@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, createLogger, createServer, type InlineConfig, type Logger, preview } from 'vite';
 
-export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));
+export const ROOT: string = fileURLToPath(new URL('../../../..', import.meta.url));
 
 /** What makes a page cross-origin isolated, so that memory can be shared. */
 const ISOLATION = { 'Cross-Origin-Opener-Policy': 'same-origin', 'Cross-Origin-Embedder-Policy': 'require-corp' };
@@ -13,7 +13,7 @@ export function installApp(name: string): string {
   const home = join(ROOT, 'build/browser', name);
   rmSync(home, { recursive: true, force: true });
   mkdirSync(join(home, 'node_modules/rearguard'), { recursive: true });
-  cpSync(join(ROOT, 'test/browser/app'), home, { recursive: true });
+  cpSync(join(ROOT, 'test/compat/browser/app'), home, { recursive: true });
   cpSync(join(ROOT, 'package.json'), join(home, 'node_modules/rearguard/package.json'));
   cpSync(join(ROOT, 'dist'), join(home, 'node_modules/rearguard/dist'), { recursive: true });
   return home;
@@ -75,17 +75,17 @@ export async function buildApp(home: string): Promise<string[]> {
   return warnings;
 }
 
-/** A page of `examples`, which has a configuration of its own. */
+/** A page of the examples, which has a configuration of its own. */
 function exampleConfig(root: string, warnings: string[]): InlineConfig {
   const serve = { host: '127.0.0.1', port: 0 };
   const config = { root, configFile: join(root, 'vite.config.ts'), customLogger: listening(warnings) };
   return { ...config, preview: serve, server: { ...serve, hmr: false, watch: null } };
 }
 
-/** Builds a page of `examples` as its own configuration says, and serves it. With `isolated: false` it is served without the headers that isolate it. */
+/** Builds the page in a folder of the repository as its own configuration says, and serves it. With `isolated: false` it is served without the headers that isolate it. */
 export async function serveExample(name: string, outDir: string, { isolated } = { isolated: true }): Promise<Served> {
   const warnings: string[] = [];
-  const root = join(ROOT, 'examples', name);
+  const root = join(ROOT, name);
   const example: InlineConfig = {
     ...exampleConfig(root, warnings),
     build: { outDir: join(ROOT, outDir), emptyOutDir: true },
@@ -101,7 +101,7 @@ export async function serveExampleDev(name: string): Promise<Served> {
   const cacheDir = join(ROOT, 'build/browser/cache', name);
   // As for somebody who starts it for the first time.
   rmSync(cacheDir, { recursive: true, force: true });
-  const server = await createServer({ ...exampleConfig(join(ROOT, 'examples', name), warnings), cacheDir });
+  const server = await createServer({ ...exampleConfig(join(ROOT, name), warnings), cacheDir });
   await server.listen();
   return { url: urlOf(server.httpServer?.address(), { isolated: true }), warnings, close: () => server.close() };
 }

@@ -1,5 +1,5 @@
 import { type Browser, chromium, firefox } from 'playwright-core';
-import { BROWSER_NAMES, type BrowserName, findBrowser, withoutBrowser } from '../../../scripts/browsers.mjs';
+import { type BrowserName, findBrowser, withoutBrowser } from '../../../../scripts/browsers.mjs';
 
 const CHROMIUM_FLAGS = [
   '--headless',
@@ -15,10 +15,7 @@ const CHROMIUM_FLAGS = [
 /** A name that leads here, from which nothing is a secure context. */
 export const INSECURE_HOST = 'insecure.test';
 
-/** The browsers that tests run in: those that are installed, and in CI all. */
-export const BROWSERS: readonly BrowserName[] = BROWSER_NAMES.filter(
-  (name) => process.env.CI || findBrowser(name) !== undefined,
-);
+export const BROWSERS: readonly BrowserName[] = ['chromium', 'firefox'];
 
 /** Starts a browser with an empty profile, which goes with it. Each of its contexts has a cache of its own. */
 export function startBrowser(name: BrowserName): Promise<Browser> {

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { pieces } from '../../../examples/how-to/pieces.js';
-import { temporaryFolder } from '../example.js';
+import { pieces } from '../../../../docs/snippets/how-to/pieces.js';
+import { temporaryFolder } from '../../../support/programs.js';
 
 test.each([
   ['lines of all lengths', Array.from({ length: 300 }, (_, n) => 'ä'.repeat(n % 17)).join('\n')],

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ROOT, start, temporaryFolder } from '../example.js';
+import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
-const APP = join(ROOT, 'examples/how-to/vite-app');
+const APP = join(ROOT, 'docs/snippets/how-to/vite-app');
 
 test('Vite bundles the app and its worker, and nothing of Node with them', async () => {
   const outDir = temporaryFolder();

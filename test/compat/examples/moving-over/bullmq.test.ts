@@ -1,10 +1,9 @@
 import { join } from 'node:path';
-import { Queue, QueueEvents, Worker } from 'bullmq';
 import { openPool } from 'rearguard';
 import { expect, onTestFinished, test } from 'vitest';
-import { startRedis } from '../../../scripts/redis-server.mjs';
-import { withCommand } from '../../support/command.js';
-import { newProject, ROOT, runExample, start } from '../example.js';
+import { startRedis } from '../../../../scripts/redis-server.mjs';
+import { withCommand } from '../../../support/command.js';
+import { newProject, ROOT, runExample, start } from '../../../support/programs.js';
 
 async function redisUrl(): Promise<string> {
   const redis = await startRedis();
@@ -13,29 +12,17 @@ async function redisUrl(): Promise<string> {
 }
 
 test('the program with BullMQ and the one with rearguard print the same', async () => {
-  const program = 'build/examples/moving-over/bullmq/before/main.js';
+  const program = 'build/docs/snippets/moving-over/bullmq/before/main.js';
   const before = await start('env', [`REDIS_URL=${await redisUrl()}`, process.execPath, program]).ended;
   expect(before).toEqual({ code: 0, stdout: '832040\n', stderr: '' });
-  expect(await runExample('moving-over/bullmq/after/main.js')).toEqual(before);
-  const home = newProject(join(ROOT, 'examples/moving-over/bullmq/after'));
+  expect(await runExample('docs/snippets/moving-over/bullmq/after/main.js')).toEqual(before);
+  const home = newProject(join(ROOT, 'docs/snippets/moving-over/bullmq/after'));
   expect(await start('sh', ['command.sh'], home, { PATH: withCommand().PATH as string }).ended).toEqual(before);
 });
 
-test('a Map arrives empty with BullMQ, and as it is with rearguard', async () => {
+test('a Map arrives as it is', async () => {
   const data = { ages: new Map([['Ada', 36]]) };
-
-  const connection = { url: await redisUrl() };
-  const queue = new Queue('ages', { connection });
-  // From the first event on, or the job could finish before BullMQ listens.
-  const events = new QueueEvents('ages', { connection, lastEventId: '0' });
-  const worker = new Worker('ages', async (job) => job.data, { connection });
-  onTestFinished(async () => {
-    await Promise.all([worker.close(), events.close(), queue.close()]);
-  });
-  const job = await queue.add('ages', data);
-  expect(await job.waitUntilFinished(events)).toEqual({ ages: {} });
-
-  const file = new URL('../../fixtures/moving-over/echo.worker.mjs', import.meta.url);
+  const file = new URL('../../../fixtures/moving-over/echo.worker.mjs', import.meta.url);
   await using pool = openPool<typeof data, typeof data>(file, { size: 1 });
   expect(await pool.run(data)).toEqual(data);
 });

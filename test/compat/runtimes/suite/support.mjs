@@ -1,6 +1,6 @@
 import { openPool } from 'rearguard';
 import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
-import { countUp, openCells, read, waitWhile } from '../../fixtures/shared-cells.mjs';
+import { countUp, openCells, read, waitWhile } from '../../../fixtures/shared-cells.mjs';
 
 /** How the workers are isolated: `node run.mjs FILE process`. An environment variable would need a permission in Deno. */
 export const isolation = process.argv[3] === 'process' ? 'process' : 'thread';

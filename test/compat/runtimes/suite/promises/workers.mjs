@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import { OptionError, openPool, SpawnError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { take, toArray } from 'rxjs';
-import { read } from '../../../fixtures/shared-cells.mjs';
+import { read } from '../../../../fixtures/shared-cells.mjs';
 import {
   all,
   collector,

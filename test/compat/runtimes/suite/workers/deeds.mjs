@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { threadId } from 'node:worker_threads';
 import { exposeSolver, transfer } from 'rearguard/worker';
-import { blockWhile, countUp, read, waitWhile } from '../../../fixtures/shared-cells.mjs';
+import { blockWhile, countUp, read, waitWhile } from '../../../../fixtures/shared-cells.mjs';
 
 const once = new Set();
 

@@ -1,7 +1,7 @@
 // Counts the calls of its hooks in its cells: 0 setup, 1 teardown.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exposeSolver } from 'rearguard/worker';
-import { countUp } from '../../../fixtures/shared-cells.mjs';
+import { countUp } from '../../../../fixtures/shared-cells.mjs';
 
 let calls;
 let words = [];
