@@ -6,10 +6,9 @@ import { dirname, join } from 'node:path';
 import { debianMirrors, unpackFromDebian } from './debian-nats-server.mjs';
 import { CACHED, CACHED_NEWEST, isOlder, LEAST_VERSION, versionOf } from './nats-server.mjs';
 
-const OTHERWISE = `Other ways to a nats-server ${LEAST_VERSION} or newer:
-  binary   download it from https://github.com/nats-io/nats-server/releases, then NATS_SERVER_BIN=/path/to/nats-server
-  brew     brew install nats-server
-  docker   docker run -p 4222:4222 nats:2 -js, then NATS_URL=nats://127.0.0.1:4222 (tests that kill the server are left out)`;
+const OTHERWISE = `Without Debian's packages, take the servers from https://github.com/nats-io/nats-server/releases:
+  version ${LEAST_VERSION} as ${CACHED}
+  the newest as ${CACHED_NEWEST}`;
 
 get('oldest', CACHED, ['trixie']);
 // The package of sid changes at any time. While it is missing or does not run here, that of testing stands in.
@@ -19,7 +18,7 @@ if (process.exitCode) console.error(OTHERWISE);
 /** Tries Debian's suites in turn, until one has a server that runs on this machine. */
 function get(which, target, suites) {
   const present = versionOf(target);
-  if (present) return console.log(`${which}: nats-server ${present} is in ${target} already`);
+  if (present) return console.log(`${which}: nats-server ${present}`);
   const sources = suites.flatMap((suite) => debianMirrors().map((mirror) => ({ mirror, suite })));
   if (sources.length === 0) console.error(`${which}: this machine has no apt with a Debian mirror`);
   for (const { mirror, suite } of sources) {

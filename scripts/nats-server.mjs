@@ -20,18 +20,17 @@ export const NO_SERVER = `there is no nats-server ≥ ${LEAST_VERSION}: npm run 
 const START_MS = 20_000;
 
 /**
- * Looks for a server in this order: `NATS_URL` (a running server), `NATS_SERVER_BIN`, `nats-server` on the PATH, the download of `npm run nats:server`.
- * @returns {{ url: string | undefined, bin: string | undefined, version: string | undefined, passedOver: string[] }}
+ * Looks for a server in this order: `NATS_SERVER_BIN`, `nats-server` on the PATH, the download of `npm run nats:server`.
+ * @returns {{ bin: string | undefined, version: string | undefined, passedOver: string[] }}
  */
 export function findNatsServer(env = process.env) {
   const passedOver = [];
   const good = (bin, where) => {
     const version = versionOf(bin);
-    if (version !== undefined && !isOlder(version, LEAST_VERSION)) return { url: undefined, bin, version, passedOver };
+    if (version !== undefined && !isOlder(version, LEAST_VERSION)) return { bin, version, passedOver };
     passedOver.push(`${where}: ${version ?? 'does not start'}`);
     return undefined;
   };
-  if (env.NATS_URL) return { url: env.NATS_URL, bin: undefined, version: undefined, passedOver };
   const named = env.NATS_SERVER_BIN ? good(env.NATS_SERVER_BIN, `NATS_SERVER_BIN=${env.NATS_SERVER_BIN}`) : undefined;
   if (named) return named;
   for (const folder of (env.PATH ?? '').split(delimiter)) {
@@ -40,7 +39,7 @@ export function findNatsServer(env = process.env) {
     if (found) return found;
   }
   const cached = existsSync(CACHED) ? good(CACHED, CACHED) : undefined;
-  return cached ?? { url: undefined, bin: undefined, version: undefined, passedOver };
+  return cached ?? { bin: undefined, version: undefined, passedOver };
 }
 
 /** @returns {string | undefined} */
@@ -105,7 +104,7 @@ export function tie(child) {
  * @param {{ bin?: string, port?: number, monitorPort?: number, config?: string, jetstream?: string }} options
  */
 export async function startNatsServer({ bin, port = -1, monitorPort = -1, config = '', jetstream = '' } = {}) {
-  const binary = bin ?? findNatsServer({ ...process.env, NATS_URL: '' }).bin;
+  const binary = bin ?? findNatsServer().bin;
   if (binary === undefined) throw new Error(`no nats-server ≥ ${LEAST_VERSION}: npm run nats:server`);
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-nats-'));
   const server = {

@@ -74,7 +74,7 @@ function choose(values) {
   const facts = {
     node: process.version,
     processors: availableParallelism(),
-    nats: findNatsServer({ ...process.env, NATS_URL: '' }).version,
+    nats: findNatsServer().version,
     redis: redisVersion(),
     before,
     runs: whole('runs', 1),

@@ -4,7 +4,10 @@ import { alias } from '../../vitest.config.js';
 
 const project = (name: string) => ({
   extends: true as const,
-  test: { name, include: [`test/compat/${name}/**/*.test.ts`] },
+  test: {
+    name,
+    include: [`test/compat/${name}/**/*.test.ts`, ...(name === 'docs' ? ['docs/snippets/**/*.test.ts'] : [])],
+  },
 });
 
 export default defineConfig({

@@ -6,7 +6,7 @@ import { natsServer } from '../support/nats/server.js';
 import { type Ending, ROOT, start, temporaryFolder } from '../support/programs.js';
 
 const MAIN = join(ROOT, 'build/examples/many-machines/main.js');
-const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });
+const { bin = 'nats-server' } = findNatsServer();
 
 /** Takes a census with its own server. */
 const census = (...args: string[]): Promise<Ending> =>

@@ -56,7 +56,7 @@ describe('a server without JetStream', () => {
   let port: number | undefined;
   beforeAll(async () => {
     [port] = await freePorts(1);
-    const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });
+    const { bin = 'nats-server' } = findNatsServer();
     const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
     tie(child);
     return () => child.kill('SIGKILL') && once(child, 'exit');

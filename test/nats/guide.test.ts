@@ -25,7 +25,7 @@ it.each(configurations)('the server takes the configuration of the guide: %s', a
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
   const here = (all: string, name: string): string => all.replace(`"${name}"`, `"${join(folder, name)}"`);
   writeFileSync(file, Object.keys(files).reduce(here, text.replaceAll('/var/lib/nats', folder)));
-  const { bin } = findNatsServer({ ...process.env, NATS_URL: '' });
+  const { bin } = findNatsServer();
   // Throws with the message of the server if the configuration is not valid.
   const said = execFileSync(bin ?? 'nats-server', ['--config', file, '-t'], { encoding: 'utf8', stdio: 'pipe' });
   expect(said).toBe('');

@@ -6,7 +6,7 @@ import { findNatsServer } from '../../scripts/nats-server.mjs';
 import { findServer } from '../../src/command/server/find-server.js';
 import { ROOT, type Running, start, temporaryFolder } from '../support/programs.js';
 
-const { bin = 'nats-server' } = findNatsServer({ ...process.env, NATS_URL: '' });
+const { bin = 'nats-server' } = findNatsServer();
 
 function server(args: string[], env: Record<string, string> = {}): Running {
   const command = ['dist/node/command/rearguard.js', 'server', ...args];

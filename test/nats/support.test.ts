@@ -104,9 +104,8 @@ describe('a process of a test', () => {
 });
 
 describe('the search for a server', () => {
-  it('prefers a server that runs, then the one that is named, and passes over what is no server', () => {
-    expect(findNatsServer({ NATS_URL: 'nats://far:4222' })).toMatchObject({ url: 'nats://far:4222', bin: undefined });
-    const { bin } = findNatsServer({ ...process.env, NATS_URL: '' });
+  it('prefers the one that is named, and passes over what is no server', () => {
+    const { bin } = findNatsServer();
     expect(findNatsServer({ NATS_SERVER_BIN: bin ?? '' })).toMatchObject({ bin, passedOver: [] });
     expect(findNatsServer({ NATS_SERVER_BIN: '/no/such' }).passedOver).toEqual([
       'NATS_SERVER_BIN=/no/such: does not start',

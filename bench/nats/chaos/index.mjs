@@ -28,7 +28,7 @@ const leftOut = without?.split(',') ?? [];
 const features = FEATURES.filter((feature) => !leftOut.includes(feature));
 const settings = Object.fromEntries(Object.entries(values).map(([name, text]) => [name, Number(text)]));
 const wrong = Object.entries(settings).find(([, number]) => !Number.isSafeInteger(number) || number < 0);
-const { version } = findNatsServer({ ...process.env, NATS_URL: '' });
+const { version } = findNatsServer();
 
 if (wrong) refuse(`--${wrong[0]} must be a whole number from 0: got ${values[wrong[0]]}`);
 else if (leftOut.some((name) => !FEATURES.includes(name)))

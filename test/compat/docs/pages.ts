@@ -24,6 +24,7 @@ export const PAGES: readonly string[] = [
   'README.md',
   'CONTRIBUTING.md',
   'SECURITY.md',
+  'examples/README.md',
   ...filesIn('docs', '.md').filter((file) => !file.startsWith('docs/api/')),
 ];
 
