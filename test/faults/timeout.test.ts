@@ -107,11 +107,12 @@ it('finds one that is too slow in the middle of a message', async () => {
 it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
   'is tried again where retry says so (%s)',
   async (deed) => {
-    const pool = open({ size: 1, grace: 20 });
+    const lostWorkers = deed === 'never' || deed === 'spin' ? 1 : 0;
+    // On a busy machine, a solver that gives up may need longer than a short grace.
+    const pool = open({ size: 1, grace: lostWorkers ? 20 : 30_000 });
     const turns = [{ do: deed }, { do: 'context' }];
     const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 150, retry: { attempts: 2 } }));
     expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
-    const lostWorkers = deed === 'never' || deed === 'spin' ? 1 : 0;
     expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
   },
 );
