@@ -3,8 +3,10 @@ import { expect, it } from 'vitest';
 import { fromAsyncIterable } from '../../../src/source/from-async-iterable.js';
 import { runs } from '../../support/property-runs.js';
 import { controlled } from './controlled-async-iterator.js';
-import { type Recording, record } from './recording-sink.js';
+import { type Recording, record, watchRecordings } from './recording-sink.js';
 import { settled } from './settled.js';
+
+watchRecordings();
 
 const steps = fc.array(
   fc.oneof(

@@ -15,7 +15,9 @@ import {
   OldController,
   oldRxObservable,
 } from '../../support/foreign.js';
-import { record } from './recording-sink.js';
+import { record, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 const OBSERVABLES: [string, (values: Iterable<unknown>, behind?: Behind) => object & { readonly open: number }][] = [
   ['of the browser', browserObservable],

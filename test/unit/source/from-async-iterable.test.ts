@@ -3,8 +3,10 @@ import { describe, expect, it, vi } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromAsyncIterable } from '../../../src/source/from-async-iterable.js';
 import { controlled } from './controlled-async-iterator.js';
-import { record, reported, unhandled } from './recording-sink.js';
+import { record, reported, unhandled, watchRecordings } from './recording-sink.js';
 import { settled } from './settled.js';
+
+watchRecordings();
 
 describe('fromAsyncIterable', () => {
   it('asks for nothing without a credit', () => {

@@ -17,8 +17,10 @@ import {
 import { describe, expect, it, vi } from 'vitest';
 import { OverflowError, SourceError } from '../../../src/errors/error-classes.js';
 import { fromDemand, openDemand } from '../../../src/source/from-demand.js';
-import { record } from './recording-sink.js';
+import { record, watchRecordings } from './recording-sink.js';
 import { settled } from './settled.js';
+
+watchRecordings();
 
 /** Produces as many numbers as are requested, counting up, and records the requests. */
 function obedient() {

@@ -2,7 +2,9 @@ import { describe, expect, it, vi } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromIterable } from '../../../src/source/from-iterable.js';
 import { ManualEnv } from './manual-event-loop.js';
-import { type Recording, record, unhandled } from './recording-sink.js';
+import { type Recording, record, unhandled, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 /** Creates an iterable that counts up without end and records the calls it gets. */
 function counting(each: (n: number) => void = () => undefined) {

@@ -3,7 +3,9 @@ import { PassThrough, Readable } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromNodeReadable, type NodeReadable } from '../../../src/source/from-node-readable.js';
-import { record, reported, unhandled } from './recording-sink.js';
+import { record, reported, unhandled, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 const closed = (stream: Readable): Promise<void> => new Promise((resolve) => stream.on('close', resolve));
 

@@ -3,7 +3,9 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Overflow } from '../../../src/contract/source.js';
 import { OverflowError } from '../../../src/errors/error-classes.js';
 import { fromObservable } from '../../../src/source/from-observable.js';
-import { type Recording, record, unhandled } from './recording-sink.js';
+import { type Recording, record, unhandled, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 const numbers = (count: number, from = 0): number[] => Array.from({ length: count }, (_, n) => from + n);
 

@@ -2,7 +2,9 @@ import { ReadableStream } from 'node:stream/web';
 import { describe, expect, it, vi } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromReadableStream } from '../../../src/source/from-readable-stream.js';
-import { record, unhandled } from './recording-sink.js';
+import { record, unhandled, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 function counting(last = Number.POSITIVE_INFINITY) {
   const facts = { pulled: 0, cancelled: 0 };

@@ -6,7 +6,9 @@ import { sourceOf } from '../../../src/source/open-scheduler.js';
 import { exposeScheduler } from '../../../src/worker/expose/expose-scheduler.js';
 import { exposeSolver } from '../../../src/worker/expose/expose-solver.js';
 import { FakeThread } from './fake-scheduler-thread.js';
-import { record, unhandled } from './recording-sink.js';
+import { record, unhandled, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 const url = new URL('file:///tasks.worker.js');
 

@@ -3,7 +3,9 @@ import { expect, it } from 'vitest';
 import { fromIterable } from '../../../src/source/from-iterable.js';
 import { runs } from '../../support/property-runs.js';
 import { ManualEnv } from './manual-event-loop.js';
-import { type Recording, record } from './recording-sink.js';
+import { type Recording, record, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 type Ending = 'finishes' | 'throws' | 'goes on';
 type Action = { kind: 'request'; count: number } | { kind: 'close' } | { kind: 'nothing' };

@@ -6,7 +6,9 @@ import type { Scheduler } from '../../../src/contract/scheduler.js';
 import { OptionError, OverflowError, SourceError } from '../../../src/errors/error-classes.js';
 import { fromDemand } from '../../../src/source/from-demand.js';
 import { sourceOf } from '../../../src/source/open-scheduler.js';
-import { type Recording, record } from './recording-sink.js';
+import { type Recording, record, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 async function readAll<T>(scheduler: Scheduler<T>): Promise<T[]> {
   const run = record(sourceOf(scheduler).open);

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { OverflowBuffer } from '../../../src/source/overflow-buffer.js';
-import { record } from './recording-sink.js';
+import { record, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 /** Creates a gate whose producer keeps pushing after it was told to stop. */
 function rude() {

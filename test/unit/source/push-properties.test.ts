@@ -6,7 +6,9 @@ import { OverflowError } from '../../../src/errors/error-classes.js';
 import { fromDemand, openDemand } from '../../../src/source/from-demand.js';
 import { fromObservable } from '../../../src/source/from-observable.js';
 import { runs } from '../../support/property-runs.js';
-import { type Recording, record } from './recording-sink.js';
+import { type Recording, record, watchRecordings } from './recording-sink.js';
+
+watchRecordings();
 
 type Kind = 'push' | 'request' | 'complete' | 'error' | 'close' | 'nothing';
 interface Step {

@@ -103,12 +103,15 @@ export const unhandled: unknown[] = [];
 /** Waits for unhandled errors. RxJS reports them in a timer, and timers of equal length fire in order. */
 export const reported = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1));
 
-beforeEach(() => {
-  unhandled.length = 0;
-  config.onUnhandledError = (error) => unhandled.push(error);
-});
+/** Checks after each test that no source broke its contract. Each file calls it, because files share this module. */
+export function watchRecordings(): void {
+  beforeEach(() => {
+    unhandled.length = 0;
+    config.onUnhandledError = (error) => unhandled.push(error);
+  });
 
-afterEach(() => {
-  config.onUnhandledError = null;
-  for (const { breaches } of recordings.splice(0)) expect(breaches).toEqual([]);
-});
+  afterEach(() => {
+    config.onUnhandledError = null;
+    for (const { breaches } of recordings.splice(0)) expect(breaches).toEqual([]);
+  });
+}
