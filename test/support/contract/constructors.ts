@@ -1,6 +1,7 @@
 import type { OpenPoolOptions, Pool, PoolOptions, Scheduler, SolveOptions, WorkerPool } from 'rearguard';
 import { openPool, workerPool } from 'rearguard';
 import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
+import { type InlineNats, inlineNats } from 'rearguard/testing';
 import { afterEach, describe } from 'vitest';
 import { entries, note, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
 import { expectNothingLeftBehind } from '../footprint.js';
@@ -52,7 +53,7 @@ const oneMachine = ({ worker, ...crew }: CrewOptions): Constructors => ({
   failure: (pool$) => new Promise((error) => pool$.subscribe({ error })),
 });
 
-function manyMachines(crew: CrewOptions, connection: string): Constructors {
+function manyMachines(crew: CrewOptions, connection: string | InlineNats): Constructors {
   const where = { connection, name: `contract-${crypto.randomUUID().slice(0, 8)}` };
   const host = serveWorkers<Job, unknown>({ ...where, ...crew });
   return {
@@ -99,16 +100,19 @@ function audited<P extends WorkerPool<unknown> | Pool<Job, unknown>>(pool: P): P
   return pool;
 }
 
-/** Runs the same tests on one machine and, if there is a server, on many. */
+/** Runs the same tests on one machine and on many, without a server. With `REAL_NATS`, it runs them on a real server instead. */
 export function describeBoth(tests: (hire: (options?: Partial<CrewOptions>) => ReturnType<typeof crewOf>) => void) {
   expectNothingLeftBehind();
   afterEach(async () => {
     for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
   });
+  if (process.env.REAL_NATS) {
+    describe('on many machines with a server', () => {
+      const server = natsServer();
+      tests((options) => crewOf((crew) => manyMachines(crew, server().url), options));
+    });
+    return;
+  }
   describe('on one machine', () => tests((options) => crewOf(oneMachine, options)));
-  if (process.env.NATS_LEFT_OUT) return;
-  describe('on many machines', () => {
-    const server = natsServer();
-    tests((options) => crewOf((crew) => manyMachines(crew, server().url), options));
-  });
+  describe('on many machines', () => tests((options) => crewOf((crew) => manyMachines(crew, inlineNats()), options)));
 }
