@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { runTimed, type TimedPlan, type TimedRecord } from '../support/model/timed-run.js';
-import { runs } from '../support/property-runs.js';
+import { runs, scaled } from '../support/property-runs.js';
 
 const job = fc.record({
   ms: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 40 })),
@@ -70,5 +70,5 @@ test('in virtual time every limit is kept, every worker that does not give up is
     runs(1000),
   );
   // Otherwise the runs prove nothing.
-  expect(Math.min(...Object.values(seen))).toBeGreaterThan(100);
+  expect(Math.min(...Object.values(seen))).toBeGreaterThan(scaled(100));
 });

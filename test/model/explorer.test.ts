@@ -2,7 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { type Exploration, explore } from '../support/model/explore.js';
 import { EVERY_KIND } from '../support/model/moves.js';
 import { feed, task, type WorldScript, world } from '../support/model/script.js';
-import { b, parent, WORLDS } from '../support/model/worlds.js';
+import { b, LARGE, parent, WORLDS } from '../support/model/worlds.js';
+import { isFullSize, scaled } from '../support/property-runs.js';
+
+/** `explorer-large.test.ts` has the other half of the states, so that two processors can share the work. */
+const worlds = WORLDS.filter(([, , states]) => states < (isFullSize ? LARGE : scaled(10_000)));
 
 const explorations = new Map<WorldScript, Exploration>();
 
@@ -13,7 +17,7 @@ function explored(script: WorldScript): Exploration {
 }
 
 describe('every invariant holds in every order of things, and every run ends, when', () => {
-  test.each(WORLDS)('%s', (_promise, script, states) => {
+  test.each(worlds)('%s', (_promise, script, states) => {
     const { states: found, ends } = explored(script);
     expect(found).toBeGreaterThanOrEqual(states);
     expect(ends.size).toBeGreaterThan(0);
@@ -21,19 +25,25 @@ describe('every invariant holds in every order of things, and every run ends, wh
 });
 
 test('between them the worlds see everything happen that can', () => {
-  const seen = new Set(WORLDS.flatMap(([, script]) => [...explored(script).kinds]));
-  expect([...seen].sort()).toEqual(EVERY_KIND);
+  const seen = [...new Set(worlds.flatMap(([, script]) => [...explored(script).kinds]))].sort();
+  if (isFullSize) expect(seen).toEqual(EVERY_KIND);
+  else expect(seen.length).toBeGreaterThan(EVERY_KIND.length / 2);
 }, 3_600_000);
 
-test.each([
+const COMPARED: [string, WorldScript][] = [
   ['a batch', world([feed([parent, b])], { batch: 2 })],
   ['a cold start and a loss', world([feed([task('a'), b])], { coldStart: true, losses: 1 })],
   ['a cancellation', world([feed([parent, b], { mayCancel: true })])],
   ['a time-out', world([feed([task('a', { hangs: 1, allowed: 2 }), b], { limit: 'limited' })], { timeouts: 1 })],
   ['a recycled worker', world([feed([task('a'), b])], { recycles: 1, batch: 2 })],
-])('orders that are passed over because they do not matter lead to the same ends: %s', (_world, script) => {
-  expect(explore(script).ends).toEqual(explore(script, 'all').ends);
-});
+];
+
+test.each(COMPARED.slice(0, scaled(COMPARED.length)))(
+  'orders that are passed over because they do not matter lead to the same ends: %s',
+  (_world, script) => {
+    expect(explore(script).ends).toEqual(explore(script, 'all').ends);
+  },
+);
 
 test('a run that stands still is told of with the shortest way there', () => {
   const roomless = world([feed([task('a')], { resultCapacity: 0 })]);

@@ -5,7 +5,7 @@ import { arbitraryGraph } from '../support/model/arbitrary-graph.js';
 import type { Node } from '../support/model/graph-solver.js';
 import { type GraphPlan, type GraphRecord, runGraph } from '../support/model/run-graph.js';
 import { within } from '../support/model/within.js';
-import { runs, runsMs } from '../support/property-runs.js';
+import { runs, scaled } from '../support/property-runs.js';
 
 /** The outcomes that one worker would produce, one task after the other. */
 function reference(nodes: readonly Node[]): { done: string[]; failed: string[] } {
@@ -78,8 +78,8 @@ test('every graph of tasks comes to what a sequential reference makes of it, in 
       seen.lost += record.lostLinks;
       seen.failed += record.failed.length;
     }),
-    { ...runs(400), interruptAfterTimeLimit: runsMs(20_000) },
+    runs(400),
   );
   // Otherwise the runs prove nothing.
-  expect(Math.min(...Object.values(seen))).toBeGreaterThan(100);
+  expect(Math.min(...Object.values(seen))).toBeGreaterThan(scaled(100));
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { arbitraryWay, arbitraryWorld } from '../support/model/arbitrary-world.js';
 import { EVERY_KIND } from '../support/model/moves.js';
 import { walk } from '../support/model/walk.js';
-import { runs } from '../support/property-runs.js';
+import { runs, scaled } from '../support/property-runs.js';
 
 test('every invariant holds at every step of long runs with many workers, streams, children, retries, time-outs, losses, forced ends, replacements and cancellations', () => {
   const seen = new Set<string>();
@@ -16,5 +16,5 @@ test('every invariant holds at every step of long runs with many workers, stream
     runs(1500),
   );
   expect([...seen].sort()).toEqual(EVERY_KIND);
-  expect(Math.min(...Object.values(counts))).toBeGreaterThan(300);
+  expect(Math.min(...Object.values(counts))).toBeGreaterThan(scaled(300));
 });

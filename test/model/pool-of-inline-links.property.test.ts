@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { arbitraryPool } from '../support/model/arbitrary-pool.js';
 import { type Job, type PoolPlan, type PoolRecord, runPool } from '../support/model/run-pool.js';
 import { within } from '../support/model/within.js';
-import { runs, runsMs } from '../support/property-runs.js';
+import { runs, scaled } from '../support/property-runs.js';
 
 const sorted = (names: readonly string[]): string[] => [...names].sort();
 
@@ -107,10 +107,10 @@ test('every run comes to its end with the results of a sequential reference, wha
       seen.ended += record.terminatedLinks;
       seen.cuts += record.streams.filter(({ endings }) => endings[0] !== undefined).length;
     }),
-    { ...runs(700), interruptAfterTimeLimit: runsMs(40_000) },
+    runs(700),
   );
   // Otherwise the runs prove nothing.
-  expect(Math.min(...Object.values(seen))).toBeGreaterThan(50);
+  expect(Math.min(...Object.values(seen))).toBeGreaterThan(scaled(50));
 });
 
 test('a call gets its own result, though tasks before it have children', async () => {

@@ -1,13 +1,22 @@
-const { PROPERTY_RUNS = '1', PROPERTY_SEED } = process.env;
+const { PROPERTY_RUNS = '0.1', PROPERTY_SEED } = process.env;
 
-/** Factor for the number of runs of every property: `PROPERTY_RUNS`, by default 1. */
+/** Factor for the size of every property and of the explorer. `npm test` runs a tenth, and the deep tier sets 1. */
 const factor = Number(PROPERTY_RUNS);
 
-/** Settings of one property: its usual number of runs, times `PROPERTY_RUNS`. `PROPERTY_SEED` repeats the same runs. */
-export const runs = (usual: number): { numRuns: number; seed?: number } => ({
-  numRuns: usual * factor,
-  ...(PROPERTY_SEED ? { seed: Number(PROPERTY_SEED) } : undefined),
+/** Only the full size is sure to meet every rare case. */
+export const isFullSize: boolean = factor >= 1;
+
+/** A small run tries the same cases each time, so that it says the same on every machine. A full one tries new ones. */
+const seed = PROPERTY_SEED ?? (isFullSize ? undefined : 1);
+
+/** A count that holds for the full size, at the size of this run. */
+export const scaled = (full: number): number => Math.ceil(full * factor);
+
+/** Settings of one property, from its number of runs at full size. `PROPERTY_SEED` repeats the same runs. */
+export const runs = (full: number): { numRuns: number; seed?: number } => ({
+  numRuns: scaled(full),
+  ...(seed !== undefined && { seed: Number(seed) }),
 });
 
-/** Time limit of a property in ms: the limit for its usual number of runs, times `PROPERTY_RUNS`. */
-export const runsMs = (usual: number): number => usual * factor;
+/** Time limit of a property in ms, from that at full size. */
+export const runsMs = (full: number): number => full * Math.max(1, factor);

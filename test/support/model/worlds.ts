@@ -17,6 +17,9 @@ const twoMore = task('b', { results: 2 });
 const inOrder = { rerun: 'skip', consumer: 'slow', ordered: true } as const;
 const several = { rerun: 'repeat', consumer: 'slow' } as const;
 
+/** The worlds with at least so many states have about half of all states. */
+export const LARGE = 19_000;
+
 /** Each promise, the world that tests it, and the minimum number of states. Fewer states mean that the explorer misses some. */
 export const WORLDS: readonly [promise: string, script: WorldScript, states: number][] = [
   ['workers boot while tasks arrive', world([feed([parent, b, c])], { coldStart: true }), 950],

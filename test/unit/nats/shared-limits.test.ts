@@ -4,6 +4,7 @@ import { natsPool, StorageFullError } from 'rearguard/nats';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
 import { expectConservation, latest } from '../../support/mission.js';
+import { scaled } from '../../support/property-runs.js';
 import { fleet, type Job, jobs, pass, peak, settled } from './fleet.js';
 
 const rate = { limit: 3, perMs: 1000 };
@@ -236,7 +237,7 @@ const step = fc.record({
   ms: fc.nat(300),
   mishap: fc.nat(30),
 });
-const seeds = Array.from({ length: 6 * Number(process.env.PROPERTY_RUNS ?? 1) }, (_, at) => at + 1);
+const seeds = Array.from({ length: scaled(6) }, (_, at) => at + 1);
 
 it.each(seeds)('all limits hold together while messages and a controller are lost: seed %d', async (seed) => {
   const { host, open, nats, attempts } = fleet({ seed, lose: 0.01 * (seed % 3), delay: seed % 5 });
