@@ -9,8 +9,7 @@ export default class StuckTestReporter {
   #processes = new Set();
   #limitMs;
 
-  /** The default is longer than all tests together. */
-  constructor({ limitMs = 30 * 60_000 } = {}) {
+  constructor({ limitMs }) {
     this.#limitMs = limitMs;
     subscribe('child_process', ({ process: child }) => {
       this.#processes.add(child);

@@ -1,0 +1,73 @@
+import { PassThrough } from 'node:stream';
+import { DefaultReporter } from 'vitest/node';
+
+/**
+ * Fits a green run on a screen: one line for each project, and one for coverage. Failures are printed in full.
+ * What workers and child processes print is held back, and shown only if the run fails.
+ */
+export default class SummaryReporter extends DefaultReporter {
+  /** By project: when its first file began and its last one ended. */
+  #spans = new Map();
+  #printed = [];
+  #streams;
+
+  onTestRunStart(specifications) {
+    super.onTestRunStart(specifications);
+    this.#spans.clear();
+    // Vitest pipes the output of its processes into these streams. Its own lines take another way.
+    const { logger } = this.ctx;
+    this.#streams = { outputStream: logger.outputStream, errorStream: logger.errorStream };
+    const held = new PassThrough().on('data', (chunk) => this.#printed.push(chunk));
+    held.columns = logger.getColumns();
+    // One process that ends must not close it for the others.
+    held.end = () => held;
+    Object.assign(logger, { outputStream: held.setMaxListeners(100), errorStream: held });
+  }
+
+  onTestModuleQueued(file) {
+    super.onTestModuleQueued(file);
+    if (!this.#spans.has(file.project)) this.#spans.set(file.project, { from: performance.now(), files: 0, tests: 0 });
+  }
+
+  onTestModuleEnd(file) {
+    super.onTestModuleEnd(file);
+    const span = this.#spans.get(file.project);
+    if (!span) return;
+    span.to = performance.now();
+    span.files++;
+    span.tests += [...file.children.allTests()].length;
+  }
+
+  printTestModule(file) {
+    if (file.state() === 'failed') super.printTestModule(file);
+  }
+
+  printTestCase(fileState, test) {
+    if (test.result().state === 'failed') super.printTestCase(fileState, test);
+  }
+
+  onCoverage(coverage) {
+    this.coverage = coverage.getCoverageSummary();
+  }
+
+  onTestRunEnd(files, errors, reason) {
+    Object.assign(this.ctx.logger, this.#streams);
+    const printed = Buffer.concat(this.#printed.splice(0));
+    if (printed.length > 0 && (reason !== 'passed' || errors.length > 0))
+      this.error(`\nWhat the tests and their workers printed:\n${printed}`);
+    super.onTestRunEnd(files, errors, reason);
+  }
+
+  reportTestSummary(...details) {
+    const width = Math.max(11, ...[...this.#spans.keys()].map(({ name }) => name.length));
+    for (const [{ name }, { from, to = performance.now(), files, tests }] of this.#spans) {
+      const [seconds, ...counts] = [Math.round((to - from) / 1000), files, tests].map((n) => `${n}`.padStart(4));
+      this.log(`${name.padStart(width)} ${seconds} s ${counts[0]} files ${counts[1]} tests`);
+    }
+    if (this.coverage) {
+      const { lines, branches } = this.coverage;
+      this.log(`\n   Coverage  ${lines.pct} % of ${lines.total} lines, ${branches.pct} % of branches`);
+    }
+    super.reportTestSummary(...details);
+  }
+}
