@@ -3,10 +3,10 @@ import { type Exploration, explore } from '../support/model/explore.js';
 import { EVERY_KIND } from '../support/model/moves.js';
 import { feed, task, type WorldScript, world } from '../support/model/script.js';
 import { b, LARGE, parent, WORLDS } from '../support/model/worlds.js';
-import { isFullSize, scaled } from '../support/property-runs.js';
+import { isFullSize, scaled, sized } from '../support/property-runs.js';
 
 /** `explorer-large.test.ts` has the other half of the states, so that two processors can share the work. */
-const worlds = WORLDS.filter(([, , states]) => states < (isFullSize ? LARGE : scaled(10_000)));
+const worlds = WORLDS.filter(([, , states]) => states < (isFullSize ? LARGE : scaled(6_000)));
 
 const explorations = new Map<WorldScript, Exploration>();
 
@@ -38,7 +38,7 @@ const COMPARED: [string, WorldScript][] = [
   ['a recycled worker', world([feed([task('a'), b])], { recycles: 1, batch: 2 })],
 ];
 
-test.each(COMPARED.slice(0, scaled(COMPARED.length)))(
+test.each(sized(COMPARED))(
   'orders that are passed over because they do not matter lead to the same ends: %s',
   (_world, script) => {
     expect(explore(script).ends).toEqual(explore(script, 'all').ends);

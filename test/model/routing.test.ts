@@ -6,7 +6,7 @@ import { arbitraryWay, arbitraryWorld } from '../support/model/arbitrary-world.j
 import { explore } from '../support/model/explore.js';
 import { type FeedScript, feed, type TaskScript, task, type WorldScript, world } from '../support/model/script.js';
 import { walk } from '../support/model/walk.js';
-import { runs, runsMs } from '../support/property-runs.js';
+import { runs, runsMs, sized } from '../support/property-runs.js';
 
 /** A feed with one task for each letter, which is its mark. `first` says more about the first task. */
 function routed(
@@ -26,7 +26,7 @@ const rate = { limit: 1, perMs: 10 };
 const FAILS_ONCE = { failures: 1, allowed: 2 };
 
 describe('every limit holds in every order of things, and every task gets one outcome, when', () => {
-  test.each<[string, WorldScript]>([
+  const worlds: [string, WorldScript][] = [
     ['two tasks of a key may run', world([routed('key', 'aaa', { concurrency: 2 })], { workers: 1, concurrency: 3 })],
     ['a task that holds a key is cancelled', world([routed('key', 'aa', {}, { taskCancels: 1 })])],
     ['keys take turns', world([routed('key', 'aab', { concurrency: 2, fair: true })], { workers: 1 })],
@@ -48,7 +48,8 @@ describe('every limit holds in every order of things, and every task gets one ou
         mission: false,
       }),
     ],
-  ])('%s', (_when, script) => {
+  ];
+  test.each(sized(worlds))('%s', (_when, script) => {
     expect(explore(script).states).toBeGreaterThan(50);
   });
 });

@@ -4,7 +4,7 @@ import { arbitraryWay, arbitraryWorld } from '../support/model/arbitrary-world.j
 import { explore } from '../support/model/explore.js';
 import { type FeedScript, feed, type TaskScript, task, type WorldScript, world } from '../support/model/script.js';
 import { walk } from '../support/model/walk.js';
-import { runs } from '../support/property-runs.js';
+import { runs, sized } from '../support/property-runs.js';
 
 const [a, b, c] = [task('a'), task('b'), task('c')];
 const other = task('x', { marks: { group: 'x' } });
@@ -14,7 +14,7 @@ const pairs = (feeds: FeedScript[], more: Partial<WorldScript> = {}): WorldScrip
   world(feeds, { window: { size: 2, withinMs: 10 }, workers: 1, mission: feeds.length === 1, ...more });
 
 describe('windows keep their promises in every order of things, and every task gets one outcome, when', () => {
-  test.each<[string, WorldScript]>([
+  const worlds: [string, WorldScript][] = [
     ['two workers share them', pairs([feed([a, b, c])], { workers: 2 })],
     ['they fill from two streams, one of which is cancelled', pairs([feed([a]), feed([b], { mayCancel: true })])],
     ['the source has less credit than they need', pairs([feed([a, other, b], { window: 2 })])],
@@ -36,7 +36,8 @@ describe('windows keep their promises in every order of things, and every task g
       pairs([feed([a, b], { maxAttempts: 2 })], { losses: 1, running: 'unknown' }),
     ],
     ['the rate allows one at a time', pairs([feed([a, b, c])], { rate: { limit: 2, perMs: 10 } })],
-  ])('%s', (_when, script) => {
+  ];
+  test.each(sized(worlds))('%s', (_when, script) => {
     expect(explore(script).states).toBeGreaterThan(40);
   });
 });

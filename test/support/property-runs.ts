@@ -12,6 +12,9 @@ const seed = PROPERTY_SEED ?? (isFullSize ? undefined : 1);
 /** A count that holds for the full size, at the size of this run. */
 export const scaled = (full: number): number => Math.ceil(full * factor);
 
+/** The first of these worlds for the explorer, or all of them at full size. */
+export const sized = <W>(worlds: readonly W[]): W[] => worlds.slice(0, scaled(worlds.length));
+
 /** Settings of one property, from its number of runs at full size. `PROPERTY_SEED` repeats the same runs. */
 export const runs = (full: number): { numRuns: number; seed?: number } => ({
   numRuns: scaled(full),
