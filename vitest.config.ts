@@ -28,7 +28,7 @@ const SHARED_FAULTS = 'exit,uncaught,timeout,cancel,uncloneable,child-tasks,rout
 export default defineConfig({
   resolve: { alias },
   test: {
-    ...tier('quick', 5),
+    ...tier('quick', { stuckMinutes: 5 }),
     // Many tests wait for a worker or a time limit, so even a small machine has room for three.
     maxWorkers: Math.max(3, availableParallelism() - 1),
     testTimeout: 60_000,

@@ -43,8 +43,9 @@ const withoutProgram = (program, name) =>
 const needed = (projects, kind) => [...new Set(projects.flatMap((name) => NEEDS[name][kind] ?? []))];
 
 /** Vitest calls this before the tests. */
-export async function setup({ vitest }) {
-  const projects = vitest.projects.map(({ name }) => name).filter((name) => name in NEEDS);
+export async function setup(project) {
+  if (!project.isRootProject()) return;
+  const projects = project.vitest.projects.map(({ name }) => name);
   const missing = needed(projects, 'system').flatMap((name) => SYSTEM[name]() || []);
   if (missing.length > 0) throw plainError(`${missing.join('\n')}\nOr choose other tests, such as --project docs.`);
   await install(projects);

@@ -1,25 +1,27 @@
-import { fileURLToPath } from 'node:url';
+// The third tier, `npm run test:compat`: the packed package and the pages, with other people's software.
 import { defineConfig } from 'vitest/config';
 import { alias } from '../../vitest.config.js';
+import { ROOT, tier } from '../support/tiers.js';
 
-const project = (name: string) => ({
-  extends: true as const,
-  test: {
-    name,
-    include: [`test/compat/${name}/**/*.test.ts`, ...(name === 'docs' ? ['docs/snippets/**/*.test.ts'] : [])],
-  },
-});
+/** One for each folder. Those with the longest files come first. */
+const PROJECTS = ['runtimes', 'consumers', 'addons', 'browser', 'frameworks', 'package', 'docs', 'examples'];
 
 export default defineConfig({
-  root: fileURLToPath(new URL('../..', import.meta.url)),
+  root: ROOT,
   resolve: { alias },
   test: {
-    globalSetup: 'test/compat/install.mjs',
-    silent: 'passed-only',
+    ...tier('compat', { setup: 'test/compat/install.mjs' }),
     testTimeout: 600_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 120_000 } },
-    maxWorkers: 2,
-    projects: ['runtimes', 'consumers', 'addons', 'browser', 'frameworks', 'package', 'docs', 'examples'].map(project),
+    maxWorkers: 3,
+    projects: PROJECTS.map((name) => ({
+      extends: true,
+      test: {
+        name,
+        // One page shows a test.
+        include: [`test/compat/${name}/**/*.test.ts`, ...(name === 'docs' ? ['docs/snippets/**/*.test.ts'] : [])],
+      },
+    })),
   },
 });

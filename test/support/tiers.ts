@@ -4,11 +4,11 @@ import { fileURLToPath } from 'node:url';
 import type { TestProjectInlineConfiguration, TestUserConfig } from 'vitest/config';
 import { ProjectSequencer } from '../../scripts/test-sequencer.mjs';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
 
-/** The settings that all tiers share. A file that has not ended after `stuckMinutes` fails the run. */
-export const tier = (name: string, stuckMinutes = 15): TestUserConfig => ({
-  globalSetup: join(ROOT, 'test/support/temporary-root.ts'),
+/** The settings that all tiers share. `setup` installs what the tier needs. A file that has not ended after `stuckMinutes` fails the run. */
+export const tier = (name: string, { setup = '', stuckMinutes = 15 }): TestUserConfig => ({
+  globalSetup: ['test/support/temporary-root.ts', setup].filter(Boolean),
   reporters: [
     join(ROOT, 'scripts/summary-reporter.mjs'),
     [join(ROOT, 'scripts/stuck-test-reporter.mjs'), { limitMs: stuckMinutes * 60_000 }],

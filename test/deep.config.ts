@@ -1,0 +1,31 @@
+// The second tier, `npm run test:deep`: the explorer and the properties at full size, chaos, and real NATS servers.
+import { defineConfig } from 'vitest/config';
+import { CACHED, CACHED_NEWEST } from '../scripts/nats-server.mjs';
+import { alias } from '../vitest.config.js';
+import { fullSize, ROOT, tier } from './support/tiers.js';
+
+/** The oldest server that is supported runs all of these, and the newest runs the faults. */
+const onServer = (name: string, server: string, ...include: string[]) => ({
+  extends: true as const,
+  test: { name, include, env: { NATS_SERVER_BIN: server, REAL_NATS: '1' } },
+});
+
+export default defineConfig({
+  root: ROOT,
+  resolve: { alias },
+  test: {
+    ...tier('deep', { setup: 'test/support/nats/download.ts' }),
+    testTimeout: 120_000,
+    hookTimeout: 120_000,
+    // The explorer computes while the other tests wait for servers and time limits.
+    maxWorkers: 3,
+    env: { NODE_EXTRA_CA_CERTS: '' },
+    projects: [
+      fullSize('explorer'),
+      onServer('nats', CACHED, 'test/{nats,contract}/**/*.test.ts'),
+      onServer('nats-newest', CACHED_NEWEST, 'test/nats/faults/*.test.ts'),
+      { extends: true, test: { name: 'chaos', include: ['test/chaos/*.test.ts'] } },
+      fullSize('properties'),
+    ],
+  },
+});
