@@ -18,7 +18,7 @@ export const alias = [
   { find: /^#nats-client$/, replacement: at('src/nats/client/installed-client.ts') },
   { find: /^#worker-platform$/, replacement: at('src/runtime/node/node-worker.ts') },
   // The build makes these files.
-  { find: /^#report-page$/, replacement: at('dist/report/page.cjs') },
+  { find: /^#report-page$/, replacement: at('dist/report/page.js') },
   { find: /^#threads-js\/(.+)$/, replacement: at('dist/threads-js/$1.js') },
 ];
 

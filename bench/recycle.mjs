@@ -4,12 +4,15 @@ import { parseArgs } from 'node:util';
 import { queryObjects } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import Table from 'cli-table3';
-import { openPool } from '../dist/node/index.js';
-import { inlineWorker } from '../dist/node/testing.js';
-import { Outbox } from '../dist/worker/outbox.js';
-import { SolverRuntime } from '../dist/worker/solver-runtime.js';
-import { TaskRunner } from '../dist/worker/task-runner.js';
+import { importSource } from './sources.mjs';
 import { USED_UP, useUp } from './use-up.mjs';
+
+// The pool comes from the sources too, because it must use the classes that are counted.
+const { openPool } = await importSource('index');
+const { inlineWorker } = await importSource('testing');
+const { Outbox } = await importSource('worker/outbox');
+const { SolverRuntime } = await importSource('worker/solver-runtime');
+const { TaskRunner } = await importSource('worker/task-runner');
 
 const SIZE = 2;
 const SAMPLES = 5;

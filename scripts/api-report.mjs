@@ -17,7 +17,7 @@ for (const entry of ['index', 'worker', 'testing', 'terminal', 'report', 'otel',
     packageJsonFullPath: resolve('package.json'),
     configObject: {
       projectFolder: process.cwd(),
-      mainEntryPointFilePath: resolve(`dist/${entry}.d.ts`),
+      mainEntryPointFilePath: resolve(`dist/types/${entry}.d.cts`),
       compiler: {
         overrideTsconfig: {
           compilerOptions: {
@@ -29,7 +29,7 @@ for (const entry of ['index', 'worker', 'testing', 'terminal', 'report', 'otel',
             strict: true,
             skipLibCheck: true,
           },
-          files: [`dist/${entry}.d.ts`],
+          files: [`dist/types/${entry}.d.cts`],
         },
       },
       apiReport: {

@@ -179,12 +179,13 @@ module.exports = {
     },
     {
       name: 'declared-packages',
-      comment: 'src may only use packages that a user gets with it.',
+      comment: 'src may only use peers, and the packages that were chosen to be in its bundles.',
       severity: 'error',
       from: { path: '^src/' },
       to: {
         dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown', 'npm-optional', 'npm-bundled'],
         dependencyTypesNot: ['npm', 'npm-peer'],
+        pathNot: 'node_modules/(cli-truncate|dequal|devalue|leven|log-update|picocolors|pretty-ms|serialize-error)/',
       },
     },
     {

@@ -28,7 +28,7 @@ const EVERYWHERE = new Set(['contract']);
 const complaints = [];
 const options = await extractDepcruiseOptions('./scripts/architecture-rules.cjs');
 const tsConfig = extractTSConfig(options.tsConfig.fileName);
-/** Maps the import aliases to sources, because they resolve to built files, which are not in the graph. */
+/** The import aliases of tsconfig.json. */
 const alias = {
   '#platform': resolve('src/runtime/node/node-main.ts'),
   '#worker-platform': resolve('src/runtime/node/node-worker.ts'),
@@ -38,7 +38,7 @@ const alias = {
   '#opentelemetry': resolve('src/otel/installed-api.ts'),
   '#nats-client': resolve('src/nats/client/installed-client.ts'),
   '#threads-js': resolve('dist/threads-js'),
-  '#report-page': resolve('dist/report/page.cjs'),
+  '#report-page': resolve('dist/report/page.js'),
 };
 const { output: graph } = await cruise(['src'], options, { alias }, { tsConfig });
 

@@ -1,4 +1,5 @@
 // Checks the size of the package in a web page: bundles dist for browsers, without rxjs, and compares the files with the limits in package.json ("size-limit").
+// It holds the limits of the packed package.
 // It also counts the files and the milliseconds of an import in Node, because each one costs a program or a worker some of its start.
 //   npm run size                 the tables; fails if a limit is exceeded
 //   npm run size -- --by-folder  also where the bytes of each bundle come from
@@ -14,12 +15,18 @@ const ALIGNS = ['left', 'right', 'right', 'left'];
 const PLAIN = { head: [], border: [], compact: true };
 /** Maps the folder of each bundle to what a program imports from the package. */
 const BUNDLES = {
-  main: `export * from './dist/index.js'`,
-  'main-worker-pool': `export { workerPool } from './dist/index.js'`,
-  'main-open-pool': `export { openPool } from './dist/index.js'`,
-  worker: `export * from './dist/worker.js'`,
-  'worker-solver': `export { exposeSolver } from './dist/worker.js'`,
-  'worker-scheduler': `export { exposeScheduler } from './dist/worker.js'`,
+  main: `export * from 'rearguard'`,
+  'main-worker-pool': `export { workerPool } from 'rearguard'`,
+  'main-open-pool': `export { openPool } from 'rearguard'`,
+  worker: `export * from 'rearguard/worker'`,
+  'worker-solver': `export { exposeSolver } from 'rearguard/worker'`,
+  'worker-scheduler': `export { exposeScheduler } from 'rearguard/worker'`,
+};
+
+/** Only the sources tell which folder some code is from. */
+const FROM_SOURCES = {
+  alias: { rearguard: './src/index.ts', 'rearguard/worker': './src/worker.ts' },
+  tsconfig: 'scripts/bundling/tsconfig.browser.json',
 };
 
 /** The most files that Node may load for an import, those of RxJS included. */
@@ -28,21 +35,32 @@ const MAX_FILES = { rearguard: 43, 'rearguard/worker': 2 };
 /** The most processor time that an import may take, in times of `import 'rxjs'` on the same machine. */
 const MAX_TIME = { rearguard: 1.1, 'rearguard/worker': 0.35 };
 
+/** The most that the package may have, under the names that `npm pack` uses. */
+const MAX_PACKED = {
+  unpackedSize: { name: 'bytes, installed', limit: 2_500_000 },
+  entryCount: { name: 'files', limit: 250 },
+  size: { name: 'bytes of the tarball', limit: 1_000_000 },
+};
+
 rmSync(OUT, { recursive: true, force: true });
-const bundles = await Promise.all(Object.entries(BUNDLES).map(([name, contents]) => bundle(name, contents)));
+await Promise.all(Object.entries(BUNDLES).map(([name, contents]) => bundle(name, contents)));
 const limits = limited();
 print(limits);
-if (process.argv.includes('--by-folder')) for (const each of bundles) printFolders(each);
+if (process.argv.includes('--by-folder')) {
+  for (const [name, contents] of Object.entries(BUNDLES)) printFolders(await bundle(name, contents, FROM_SOURCES));
+}
 const counts = Object.entries(MAX_FILES).map(([name, limit]) => ({ name, limit, files: filesOf(name) }));
 printCounts(counts);
 const times = importTimes();
 printTimes(times);
+const packed = packedSizes();
+printPacked(packed);
 const isGood =
-  [...limits, ...times].every(({ passed }) => passed) && counts.every(({ files, limit }) => files <= limit);
+  [...limits, ...times, ...packed].every(({ passed }) => passed) && counts.every(({ files, limit }) => files <= limit);
 process.exitCode = isGood ? 0 : 1;
 
 /** Writes the code that must load at the start into `initial`, and the code that may load later into `lazy`. */
-async function bundle(name, contents) {
+async function bundle(name, contents, options) {
   const { outputFiles, metafile } = await build({
     stdin: { contents, resolveDir: '.', sourcefile: `${name}.js` },
     bundle: true,
@@ -55,6 +73,7 @@ async function bundle(name, contents) {
     outdir: join(OUT, name),
     metafile: true,
     write: false,
+    ...options,
   });
   const outputs = Object.entries(metafile.outputs);
   const initial = new Set(outputs.filter(([, { entryPoint }]) => entryPoint === `${name}.js`).map(([path]) => path));
@@ -110,6 +129,23 @@ function importTimes() {
   });
 }
 
+function packedSizes() {
+  const pack = ['pack', '--dry-run', '--ignore-scripts', '--json'];
+  const [report] = JSON.parse(execFileSync('npm', pack, { shell: process.platform === 'win32' }));
+  return Object.entries(MAX_PACKED).map(([key, row]) => ({
+    ...row,
+    has: report[key],
+    passed: report[key] <= row.limit,
+  }));
+}
+
+function printPacked(rows) {
+  const table = new Table({ head: ['the package', 'has', 'limit', ''], colAligns: ALIGNS, style: PLAIN });
+  for (const { name, has, limit, passed } of rows)
+    table.push([name, has.toLocaleString('en'), limit.toLocaleString('en'), passed ? 'good' : 'TOO LARGE']);
+  console.log(String(table));
+}
+
 function printTimes(times) {
   const table = new Table({ head: ['processor time of', 'ms', 'limit', ''], colAligns: ALIGNS, style: PLAIN });
   for (const { name, ms, limit, passed } of times)
@@ -156,7 +192,9 @@ function printFolders({ name, outputs }) {
   const folders = new Map();
   for (const { inputs } of outputs) {
     for (const [path, { bytesInOutput }] of Object.entries(inputs)) {
-      const folder = path.startsWith('dist/') ? path.split('/')[1] : (/node_modules\/([^/]+)/.exec(path)?.[1] ?? path);
+      const folder = /^(src|dist)\//.test(path)
+        ? path.split('/')[1]
+        : (/node_modules\/([^/]+)/.exec(path)?.[1] ?? path);
       folders.set(folder, (folders.get(folder) ?? 0) + bytesInOutput);
     }
   }

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 const STEPS = {
   lint: 'biome check --error-on-warnings .',
   build: 'npm run -s build',
-  typecheck: 'tsc -p test && tsc -p examples --noEmit',
+  typecheck: 'tsc -p . && tsc -p test && tsc -p examples --noEmit',
   arch: 'npm run -s arch',
   unused: 'knip --config scripts/knip.json',
   size: 'npm run -s size',

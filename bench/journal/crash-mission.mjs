@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { readJournal } from '../../dist/journal.js';
+import { readJournal } from '../../dist/node/journal.js';
 import { allNames } from './crash-job.mjs';
 
 const RUN = fileURLToPath(new URL('./crash-run.mjs', import.meta.url));

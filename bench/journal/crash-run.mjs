@@ -1,7 +1,7 @@
 // One run of a job that is killed: node crash-run.mjs <job as JSON>
 import { openSync, writeSync } from 'node:fs';
-import { workerPool } from '../../dist/index.js';
-import { fileJournal } from '../../dist/journal.js';
+import { workerPool } from '../../dist/node/index.js';
+import { fileJournal } from '../../dist/node/journal.js';
 import { tasksOf } from './crash-job.mjs';
 
 const job = JSON.parse(process.argv[2]);

@@ -1,5 +1,5 @@
 import { openSync, writeSync } from 'node:fs';
-import { exposeSolver } from '../../dist/worker.js';
+import { exposeSolver } from '../../dist/node/worker.js';
 import { childrenOf, ranMs, resultOf } from './crash-job.mjs';
 
 let begun;

@@ -1,7 +1,7 @@
 // Goes on with a journal in a process of its own: node resume.mjs <path> <number of tasks done> <number|id>
-import { workerPool } from '../../dist/index.js';
-import { fileJournal } from '../../dist/journal.js';
-import { idOf } from './write-journal.mjs';
+import { workerPool } from '../../dist/node/index.js';
+import { fileJournal } from '../../dist/node/journal.js';
+import { idOf } from './task-id.mjs';
 
 const [path, count, tasks] = process.argv.slice(2);
 const done = Number(count);

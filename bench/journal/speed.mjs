@@ -2,8 +2,8 @@
 //   node speed.mjs <folder> <tasks> <rounds> <us>
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { workerPool } from '../../dist/index.js';
-import { fileJournal } from '../../dist/journal.js';
+import { workerPool } from '../../dist/node/index.js';
+import { fileJournal } from '../../dist/node/journal.js';
 
 const [folder, ...numbers] = process.argv.slice(2);
 const [tasks, rounds, us] = numbers.map(Number);

@@ -1,6 +1,9 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { LineWriter } from '../../dist/journal/line-writer.js';
-import { headerText, takenText } from '../../dist/journal/record-text.js';
+import { importSource } from '../sources.mjs';
+import { idOf } from './task-id.mjs';
+
+const { LineWriter } = await importSource('journal/line-writer');
+const { headerText, takenText } = await importSource('journal/record-text');
 
 /** Writes a journal with the outcomes of so many tasks, as a run would, in a second or two. */
 export function writeJournal(path, count, tasks) {
@@ -25,6 +28,3 @@ export function writeJournal(path, count, tasks) {
   writeSync(file, takenText(count, [], 0));
   closeSync(file);
 }
-
-/** A name such as a file or a row of a database has. */
-export const idOf = (n) => `photos/2026/${n}.jpg`;

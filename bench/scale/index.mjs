@@ -3,10 +3,12 @@
 import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
 import { take } from 'rxjs';
-import { natsPool, serveWorkers } from '../../dist/nats.js';
-import { oneOf, wholeNumber } from '../../dist/runtime/node/command-line.js';
-import { inlineNats, inlineWorker } from '../../dist/testing.js';
+import { natsPool, serveWorkers } from '../../dist/node/nats.js';
+import { inlineNats, inlineWorker } from '../../dist/node/testing.js';
+import { importSource } from '../sources.mjs';
 import { Simulation } from './simulation.mjs';
+
+const { oneOf, wholeNumber } = await importSource('runtime/node/command-line');
 
 /** A task takes from half to one and a half times this. */
 const TASK_MS = 4_000;

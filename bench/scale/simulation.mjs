@@ -1,7 +1,9 @@
 // Virtual time for very many timers, and a stopwatch for the controller's share of the work.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { asapScheduler, asyncScheduler, Subscription } from 'rxjs';
-import { Heap } from '../../dist/collections/heap.js';
+import { importSource } from '../sources.mjs';
+
+const { Heap } = await importSource('collections/heap');
 
 /** Unlike the time of a clock, it does not grow while other programs have the processor. */
 function processorMs() {

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 
-const DIST = new URL('../../dist/', import.meta.url).href;
+const DIST = new URL('../../dist/node/', import.meta.url).href;
 const CODE = 'REARGUARD_INLINE';
 
 /** Runs a program and returns its warnings. */

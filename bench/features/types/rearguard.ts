@@ -1,4 +1,4 @@
-import { openPool } from '../../../dist/index.js';
+import { openPool } from '../../../dist/types/index.js';
 
 const pool = openPool<typeof import('./rearguard.worker.ts')>(new URL('./rearguard.worker.ts', import.meta.url));
 pool.run({ a: 1, b: 2 });

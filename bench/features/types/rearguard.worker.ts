@@ -1,4 +1,4 @@
-import { exposeSolver } from '../../../dist/worker.js';
+import { exposeSolver } from '../../../dist/types/worker.js';
 import { solve } from './solve.ts';
 
 export default exposeSolver(solve);

@@ -1,7 +1,7 @@
 import type * as Transport from '@nats-io/transport-node';
 import { requirePackage } from '../../runtime/node/require-packages.js';
 
-// Node loads this module for `#nats-client`.
+// Node loads this module for `#nats-client`. Bundlers load the package itself.
 const transport = requirePackage('rearguard/nats', '@nats-io/transport-node') as typeof Transport;
 
 export const connect: typeof Transport.connect = transport.connect;

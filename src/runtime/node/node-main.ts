@@ -82,11 +82,3 @@ export const expectUncaught: (error: object) => () => void = expectedUncaughtErr
   later: background,
   write: (lines) => void process.stderr.write(`${lines.join('\n')}\n`),
 });
-
-/**
- * Nobody uses this. It makes tools that copy only the needed files of a package, such as Nitro, copy those that worker files import.
- * They do not see an import in a worker file that is started by its address. A bundle in CommonJS has no `import.meta.url`.
- */
-export const importedByWorkers: URL | undefined = import.meta.url?.startsWith('file:')
-  ? new URL(/* webpackIgnore: true */ '../../node/worker.js', import.meta.url)
-  : undefined;

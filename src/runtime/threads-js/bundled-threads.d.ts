@@ -1,4 +1,4 @@
-// Declares the part of threads.js 1.7.0 that the build bundles into dist/threads-js: see scripts/bundle-threads.mjs.
+// Declares the part of threads.js 1.7.0 that the build bundles into dist/threads-js: see scripts/build.mjs.
 declare module '#threads-js/spawn' {
   export function spawn(worker: object): Promise<Record<string, (...args: unknown[]) => PromiseLike<void>>>;
   export function Transfer(payload: unknown, transferables: readonly unknown[]): unknown;

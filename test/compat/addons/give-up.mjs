@@ -1,6 +1,6 @@
 // Gives up a worker in the middle of a native call: node give-up.mjs ADDON (time-out|close) (thread|process). Prints what happened, as JSON.
 import { firstValueFrom } from 'rxjs';
-import { openPool } from '../../../dist/index.js';
+import { openPool } from '../../../dist/node/index.js';
 
 const [, , addon, how, isolation] = process.argv;
 const pool = openPool(new URL('./addon.worker.mjs', import.meta.url), { size: 1, grace: 0, isolation });

@@ -1,14 +1,13 @@
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { isBuiltin, SourceMap, type SourceMapPayload } from 'node:module';
+import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join, posix } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { build as buildForNode } from 'esbuild';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { linksOf } from '../docs/pages.js';
 import { userEnvironment } from './user-environment.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -78,6 +77,7 @@ async function fail(command: string, ...args: string[]): Promise<{ code: number;
 }
 
 const node = (...args: string[]): Promise<string> => run(process.execPath, ...args);
+const readInstalled = (path: string): string => readFileSync(join(home, 'node_modules/rearguard', path), 'utf8');
 
 beforeAll(async () => {
   home = realpathSync(mkdtempSync(join(tmpdir(), 'rearguard-package-')));
@@ -95,34 +95,30 @@ afterAll(() => rmSync(home, { recursive: true, force: true }));
 
 describe('the package', () => {
   test('holds what a user needs and nothing else', () => {
-    const needed = ['LICENSE', 'README.md', 'CHANGELOG.md', 'package.json', 'dist/index.js', 'dist/index.d.ts'];
+    const needed = [
+      'LICENSE',
+      'README.md',
+      'CHANGELOG.md',
+      'package.json',
+      'dist/node/index.js',
+      'dist/types/index.d.ts',
+    ];
     expect(needed.filter((path) => !packed.includes(path))).toEqual([]);
     const expected = [
-      /^(LICENSE|package\.json|[A-Z]+\.md|bench\/README\.md)$/,
-      /^dist\/.*\.(js|d\.ts)(\.map)?$/,
-      /^dist\/.*\.(cjs|d\.cts)$/,
-      /^dist\/(threads-js|commonjs|browser|node|report)\/LICENSES\.txt$/,
+      /^(LICENSE|package\.json|[A-Z]+\.md)$/,
+      /^dist\/(node|browser)\/.*\.c?js$/,
+      /^dist\/commonjs\/(\w+\.cjs|edits\.json)$/,
+      /^dist\/types\/.*\.d\.c?ts$/,
+      /^dist\/LICENSES\.txt$/,
       /^worker\/package\.json$/,
-      /^src\/.*\.ts$/,
-      /^docs\/.*\.(md|svg|jpg)$/,
-      /^examples\//,
     ];
     expect(packed.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);
   });
 
-  test('can be read offline: pages find each other, their pictures, the sources and the examples', () => {
-    const pages = packed.filter((path) => /^(?!examples\/|dist\/).*\.md$/.test(path));
-    expect(pages).toContain('docs/guides/getting-started.md');
-    const missing = pages.flatMap((page) =>
-      linksOf(readFileSync(join(home, 'node_modules/rearguard', page), 'utf8'))
-        .filter((link) => !/^([a-z]+:|#)/.test(link))
-        .map((link) => posix.join(posix.dirname(page), link.replace(/#.*/, '')))
-        .filter((file) => !/^(test|scripts|docs\/theme)\/|\.json$/.test(file))
-        .filter((file) => !existsSync(join(home, 'node_modules/rearguard', file)))
-        .map((file) => `${page}: ${file}`),
-    );
-    expect(missing).toEqual([]);
-  });
+  test.each(['threads', 'rxjs', 'tslib', 'serialize-error', 'log-update', '@observablehq/plot'])(
+    'has the licence of %s, which is in its bundles',
+    (name) => expect(readInstalled('dist/LICENSES.txt')).toMatch(new RegExp(`^${name} \\d`, 'm')),
+  );
 
   test('runs nothing when it is installed, and npm has nothing to say about it', async () => {
     const fresh = mkdtempSync(join(home, 'fresh-'));
@@ -142,39 +138,16 @@ describe('the package', () => {
     expect(scripts).toHaveProperty('prepack', 'npm run -s build');
   });
 
-  test('has source maps that lead to sources', () => {
-    const installed = join(home, 'node_modules/rearguard');
-    const dangling = packed
-      .filter((path) => path.endsWith('.map'))
-      .flatMap((path) => {
-        const map = JSON.parse(readFileSync(join(installed, path), 'utf8')) as SourceMapPayload;
-        const elsewhere = map.sources.filter((_, i) => !map.sourcesContent?.[i]);
-        return elsewhere.map((source) => join(installed, dirname(path), source));
-      })
-      .filter((source) => !existsSync(source));
-    expect(dangling).toEqual([]);
+  test('shows its examples in editors, and nothing that is internal', () => {
+    const declarations = packed
+      .filter((path) => /\.d\.c?ts$/.test(path))
+      .map(readInstalled)
+      .join('\n');
+    expect(declarations).not.toMatch(/\{@includeCode|@internal/);
+    expect(declarations).toContain("* const [first, second] = await Promise.all([pool.run('one task'), ");
   });
 
-  test('shows its examples in editors, which then still find the sources', () => {
-    const installed = join(home, 'node_modules/rearguard');
-    const declarations = packed.filter((path) => /\.d\.c?ts$/.test(path));
-    const unread = declarations.filter((path) => readFileSync(join(installed, path), 'utf8').includes('{@includeCode'));
-    expect(unread).toEqual([]);
-
-    const file = join(installed, 'dist/api/open-pool.d.ts');
-    const text = readFileSync(file, 'utf8');
-    expect(text).toContain(" * const [first, second] = await Promise.all([pool.run('one task'), ");
-    const map = new SourceMap(JSON.parse(readFileSync(`${file}.map`, 'utf8')) as SourceMapPayload);
-    const line = text.split('\n').findIndex((line) => line.startsWith('export declare function openPool<T, R>'));
-    const { originalSource, originalLine } = map.findEntry(line, 'export declare function '.length) as {
-      originalSource: string;
-      originalLine: number;
-    };
-    const source = readFileSync(join(dirname(file), originalSource), 'utf8').split('\n');
-    expect(source[originalLine]).toMatch(/^export function openPool<T, R>/);
-  });
-
-  test('brings its own dependencies and no second RxJS', () => {
+  test('brings no second RxJS', () => {
     expect(existsSync(join(home, 'node_modules/rxjs'))).toBe(true);
     expect(existsSync(join(home, 'node_modules/rearguard/node_modules/rxjs'))).toBe(false);
   });
@@ -194,6 +167,29 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
     >;
     expect(after).toEqual(before);
   });
+
+  test('no entry point defines a global', async () => {
+    const { exports } = JSON.parse(readInstalled('package.json')) as { exports: object };
+    const all = Object.keys(exports).flatMap((path) => (path.endsWith('.json') ? [] : `rearguard${path.slice(1)}`));
+    expect(await node(...options, 'globals.mjs', how, ...Object.keys(NAMES))).toBe('[]');
+    // Only the checkout has the optional packages. unplugin is an ES module, which not every process can require.
+    const program = join(ROOT, 'test/compat/package/consumer/globals.mjs');
+    const withPeers = all.filter((name) => options.length === 0 || name !== 'rearguard/plugin');
+    expect(await node(...options, program, how, ...withPeers)).toBe('[]');
+  });
+
+  test('a stack has the names of functions, and leads to short lines', async () => {
+    const stack = await node(...options, 'stack.mjs', how);
+    const frames = [...stack.matchAll(/at (\S+) \(file:.*\/node_modules\/rearguard\/(.+):(\d+):\d+\)/g)];
+    expect(frames.map(([, name]) => name)).toEqual(expect.arrayContaining(['refusal', 'openPool']));
+    const lines = frames.map(([, , path = '', line]) => readInstalled(path).split('\n')[Number(line) - 1] ?? '');
+    expect(lines[0]).toContain('new OptionError(');
+    expect(lines.filter((line) => line.length > 200)).toEqual([]);
+  });
+});
+
+test('import and require give the same classes, and the Observable is that of the program', async () => {
+  expect(await node('one-copy.mjs')).toBe('true true true');
 });
 
 describe('without the packages that an optional part needs', () => {
@@ -235,7 +231,7 @@ describe('without the packages that an optional part needs', () => {
     for (const name of ['@opentelemetry/api', '@nats-io/transport-node']) {
       expect(included).toContain(`node_modules/${name}/`);
     }
-    expect(included).not.toContain('require-packages');
+    expect(included).not.toMatch(/require-packages|dist\/node\/peers/);
   });
 });
 
@@ -315,8 +311,8 @@ describe('a browser bundle', () => {
       ],
     });
     expect(wanted).toEqual([]);
-    const platforms = modules.filter((id) => /rearguard\/dist\/runtime\/(node|browser)\//.test(id));
-    expect(platforms.filter((id) => id.includes('/runtime/node/'))).toEqual([]);
+    const platforms = modules.filter((id) => /rearguard\/dist\//.test(id));
+    expect(platforms.filter((id) => !id.includes('/dist/browser/'))).toEqual([]);
     expect(platforms).not.toEqual([]);
   });
 });

@@ -1,0 +1,141 @@
+// The build: `npm run build`. Each object below is a configuration of Rolldown. docs/decisions.md has the reasons: 26, 112 and 117.
+import { readFileSync, rmSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
+import { build } from 'rolldown';
+import { dts } from 'rolldown-plugin-dts';
+import { commonJs } from './bundling/commonjs.mjs';
+import { includeExamples, typesForImport } from './bundling/declarations.mjs';
+import { licences } from './bundling/licences.mjs';
+import { builtinsWithoutImport, partsOfRxjs } from './bundling/quick-start.mjs';
+import { pageAsText } from './bundling/report-page.mjs';
+
+const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+const PEERS = Object.keys(peerDependencies);
+const ENTRIES = Object.values(exports).flatMap((entry) => (entry.default ? basename(entry.default, '.js') : []));
+const sources = (names) => Object.fromEntries(names.map((name) => [name, `src/${name}.ts`]));
+
+/** Names and lines stay as they are. Comments go, but for those that bundlers read. */
+const READABLE = {
+  comments: { legal: false, jsdoc: false, annotation: true },
+  minifyInternalExports: false,
+};
+const COMMON = {
+  transform: { target: 'es2022' },
+  experimental: { attachDebugInfo: 'none' },
+  checks: { pluginTimings: false },
+  onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
+};
+/** `imports` in package.json leads bundlers to the optional packages, and Node to files that say what to install. */
+const NODE = { ...COMMON, platform: 'node', external: [...PEERS, '#opentelemetry', '#nats-client'] };
+/** Chunks are as deep in the package as their sources, so `../../../package.json` is right in both. */
+const NODE_OUTPUT = { ...READABLE, dir: 'dist/node', chunkFileNames: 'chunks/[name].js' };
+
+/** Tools that copy only the needed files, such as Nitro, do not look into worker files. This makes them copy what those import. */
+const NAME_THE_WORKER = `if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ "../worker.js", import.meta.url);`;
+
+const DISPOSABLE = '/// <reference lib="esnext.disposable" />';
+
+/** These go into the bundles below. They are not published, but tests that import the sources need them. */
+const PARTS = [
+  // The part of threads.js that is used, without what users would notice.
+  ...['spawn', 'expose'].map((name) => ({
+    ...COMMON,
+    input: `scripts/threads-js/${name}.mjs`,
+    resolve: {
+      alias: {
+        './implementation': resolve('scripts/threads-js/port-to-parent.mjs'),
+        debug: resolve('scripts/threads-js/no-debug-output.mjs'),
+        'is-observable': resolve('scripts/threads-js/no-observables.mjs'),
+      },
+    },
+    transform: {
+      // Removes every use of these globals: reading the environment, and listening for uncaught errors.
+      define: { process: 'undefined', self: 'undefined' },
+      inject: {
+        setTimeout: [resolve('scripts/threads-js/no-timers.mjs'), 'setTimeout'],
+        clearTimeout: [resolve('scripts/threads-js/no-timers.mjs'), 'clearTimeout'],
+      },
+    },
+    plugins: [licences()],
+    output: { ...READABLE, dir: 'dist/threads-js' },
+  })),
+
+  // The page of rearguard/report, with the library that draws its charts: it needs no network.
+  {
+    ...COMMON,
+    input: 'scripts/report-page/page.mjs',
+    plugins: [licences(), pageAsText('scripts/report-page/page.css')],
+    output: { dir: 'dist/report', format: 'iife', minify: true, comments: false },
+  },
+];
+
+const PACKAGE = [
+  // Node, Bun, Deno, and tools that bundle for them. It is one build, so what one entry point makes is known to the others.
+  {
+    ...NODE,
+    input: {
+      ...sources([...ENTRIES.filter((name) => name !== 'worker'), 'command/rearguard', 'command/rearguard-host']),
+      'peers/opentelemetry': 'src/otel/installed-api.ts',
+      'peers/nats-client': 'src/nats/client/installed-client.ts',
+    },
+    resolve: { alias: { 'cli-cursor': resolve('scripts/bundling/no-cursor.mjs') } },
+    plugins: [licences(), builtinsWithoutImport(), partsOfRxjs([licences()]), commonJs()],
+    output: {
+      ...NODE_OUTPUT,
+      postFooter: ({ name }) => (name === 'pool' ? NAME_THE_WORKER : ''),
+      // A program starts faster with a few files. The first group is what a command needs to print its help.
+      codeSplitting: {
+        groups: [
+          { name: 'base', test: /src[\\/](errors[\\/]error-classes|runtime[\\/]node[\\/]option-hints)\.ts$/ },
+          { name: 'pool', test: /src[\\/]index\.ts$/ },
+          { name: 'report-page', test: /dist[\\/]report[\\/]page\.js$/ },
+        ],
+      },
+    },
+  },
+
+  // Workers share no state with the pool, and start fastest from one file.
+  {
+    ...NODE,
+    input: sources(['worker']),
+    plugins: [licences(), builtinsWithoutImport(), commonJs()],
+    output: {
+      ...NODE_OUTPUT,
+      chunkFileNames: 'chunks/worker-[name].js',
+    },
+  },
+
+  // Pages and their workers.
+  {
+    ...COMMON,
+    input: sources(['index', 'worker', 'testing', 'otel']),
+    platform: 'neutral',
+    tsconfig: 'scripts/bundling/tsconfig.browser.json',
+    external: [...PEERS, '#opentelemetry'],
+    plugins: [licences()],
+    output: {
+      ...READABLE,
+      dir: 'dist/browser',
+      chunkFileNames: 'chunks/[name].js',
+      paths: { '#opentelemetry': '@opentelemetry/api' },
+    },
+  },
+
+  // Declarations. They are CommonJS, because ES modules may import these, but not the other way round.
+  {
+    ...COMMON,
+    input: sources(ENTRIES),
+    external: [...PEERS, /^node:/],
+    plugins: [includeExamples(), dts({ emitDtsOnly: true, sourcemap: false }), typesForImport()],
+    output: {
+      dir: 'dist/types',
+      entryFileNames: '[name].cjs',
+      chunkFileNames: 'chunks/[name].cjs',
+      // The plugin drops this line of the source. Without it, a user needs a setting.
+      postBanner: ({ moduleIds }) => (moduleIds.some((id) => /api[\\/]pool\.d\.ts$/.test(id)) ? DISPOSABLE : ''),
+    },
+  },
+];
+
+rmSync('dist', { recursive: true, force: true });
+for (const configurations of [PARTS, PACKAGE]) await Promise.all(configurations.map((each) => build(each)));

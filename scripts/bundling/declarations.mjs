@@ -1,0 +1,35 @@
+import { readFileSync } from 'node:fs';
+import { dirname, extname, join } from 'node:path';
+
+const INCLUDE = /^( *\*) \{@includeCode (.+)\}$/gm;
+
+/** A plugin that writes the examples into the comments, because editors show `{@includeCode …}` as it is. */
+export const includeExamples = () => ({
+  name: 'include examples',
+  transform: {
+    order: 'pre',
+    filter: { code: '{@includeCode' },
+    handler: (code, id) => code.replace(INCLUDE, (_, margin, path) => example(margin, join(dirname(id), path))),
+  },
+});
+
+/** Returns an example as lines of a comment. A comment cannot contain another one, so those become `//`. */
+function example(margin, path) {
+  const code = readFileSync(path, 'utf8').trimEnd();
+  const lines = code.replace(/^( *)\/\*\*? (.*) \*\/$/gm, '$1// $2').split('\n');
+  if (lines.some((line) => line.includes('*/'))) throw new Error(`${path}: a comment of several lines cannot be shown`);
+  const fenced = [`\`\`\`${extname(path).slice(1)}`, ...lines, '```'];
+  return fenced.map((line) => `${margin} ${line}`.trimEnd()).join('\n');
+}
+
+/** A plugin that declares each entry point as an ES module too. */
+export const typesForImport = () => ({
+  name: 'types for import',
+  generateBundle(_, bundle) {
+    for (const { isEntry, fileName } of Object.values(bundle)) {
+      if (!isEntry || !fileName.endsWith('.d.cts')) continue;
+      const name = fileName.replace('.d.cts', '');
+      this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source: `export * from './${name}.cjs';\n` });
+    }
+  },
+});

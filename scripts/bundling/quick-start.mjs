@@ -1,0 +1,59 @@
+// Two plugins that shorten the start of a program: `npm run bench -- short`.
+import { isBuiltin } from 'node:module';
+import { join, relative, resolve } from 'node:path';
+import { build } from 'rolldown';
+import { applyEdits, bindings, importsOf } from './syntax.mjs';
+
+/** An import of a module of Node also loads everything that it would load only when it is used, such as streams for `node:fs`. */
+export const builtinsWithoutImport = () => ({
+  name: 'builtins without import',
+  resolveId: { filter: { id: /^node:/ }, handler: (id) => ({ id, external: true, moduleSideEffects: false }) },
+  renderChunk(code) {
+    const edits = importsOf(this.parse(code))
+      .filter(({ source }) => isBuiltin(source.value))
+      .map((node) => [node.start, node.end, bindings(node, `globalThis.process.getBuiltinModule(${node.source.raw})`)]);
+    return applyEdits(code, edits);
+  },
+});
+
+const RXJS = resolve('node_modules/rxjs/dist/esm');
+/** These must be the same for the package and for its users: classes, schedulers and the configuration. The rest are functions without a state. */
+const SHARED =
+  /^internal\/(Observable|Subscriber|Subscription|(Behavior)?Subject|Scheduler|config|scheduler\/.*|util\/.*Error)$/;
+
+/**
+ * Makes the bundle import `#rxjs`. For bundlers, that is RxJS. For Node it is peers/rxjs.cjs, which has only the functions that are used.
+ * It is CommonJS, because that loads the shared files of RxJS in a third of the time that `import` takes.
+ */
+export const partsOfRxjs = (plugins) => ({
+  name: 'parts of rxjs',
+  outputOptions: (options) => ({ ...options, paths: { rxjs: '#rxjs' } }),
+  async writeBundle({ dir }, bundle) {
+    const names = Object.values(bundle)
+      .filter(({ code }) => code?.includes('#rxjs'))
+      .flatMap(({ code }) => importsOf(this.parse(code)))
+      .filter(({ source }) => source.value === '#rxjs')
+      .flatMap(({ specifiers }) => specifiers.map(({ imported }) => imported.name));
+    await build({
+      input: 'used',
+      platform: 'node',
+      // The file of tslib for Node defines its helpers as globals.
+      resolve: { alias: { tslib: 'tslib/tslib.es6.mjs' } },
+      treeshake: { moduleSideEffects: false },
+      experimental: { attachDebugInfo: 'none' },
+      plugins: [only([...new Set(names)].sort()), ...plugins],
+      output: { file: join(dir, 'peers/rxjs.cjs'), format: 'cjs', comments: false },
+    });
+  },
+});
+
+const only = (names) => ({
+  name: 'only these names',
+  resolveId(id, importer) {
+    if (!importer) return id;
+    if (!id.startsWith('.')) return undefined;
+    const part = relative(RXJS, join(importer, '..', id)).replaceAll('\\', '/');
+    return SHARED.test(part) ? { id: `rxjs/${part}`, external: true } : undefined;
+  },
+  load: (id) => (id === 'used' ? `export { ${names} } from ${JSON.stringify(join(RXJS, 'index.js'))};` : undefined),
+});
