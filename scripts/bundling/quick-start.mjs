@@ -1,6 +1,6 @@
 // Two plugins that shorten the start of a program: `npm run bench -- short`.
 import { isBuiltin } from 'node:module';
-import { join, relative, resolve } from 'node:path';
+import { join, posix, relative, resolve } from 'node:path';
 import { build } from 'rolldown';
 import { applyEdits, bindings, importsOf } from './syntax.mjs';
 
@@ -21,31 +21,42 @@ const RXJS = resolve('node_modules/rxjs/dist/esm');
 const SHARED =
   /^internal\/(Observable|Subscriber|Subscription|(Behavior)?Subject|Scheduler|config|scheduler\/.*|util\/.*Error)$/;
 
+/** Parcel knows no names that begin with #. `alias` in package.json can give it RxJS only in place of a file. */
+const DOOR = 'peers/rxjs.js';
+
 /**
  * Makes the bundle import `#rxjs`. For bundlers, that is RxJS. For Node it is peers/rxjs.cjs, which has only the functions that are used.
  * It is CommonJS, because that loads the shared files of RxJS in a third of the time that `import` takes.
  */
-export const partsOfRxjs = (plugins) => ({
-  name: 'parts of rxjs',
-  outputOptions: (options) => ({ ...options, paths: { rxjs: '#rxjs' } }),
-  async writeBundle({ dir }, bundle) {
-    const names = Object.values(bundle)
-      .filter(({ code }) => code?.includes('#rxjs'))
-      .flatMap(({ code }) => importsOf(this.parse(code)))
-      .filter(({ source }) => source.value === '#rxjs')
-      .flatMap(({ specifiers }) => specifiers.map(({ imported }) => imported.name));
-    await build({
-      input: 'used',
-      platform: 'node',
-      // The file of tslib for Node defines its helpers as globals.
-      resolve: { alias: { tslib: 'tslib/tslib.es6.mjs' } },
-      treeshake: { moduleSideEffects: false },
-      experimental: { attachDebugInfo: 'none' },
-      plugins: [only([...new Set(names)].sort()), ...plugins],
-      output: { file: join(dir, 'peers/rxjs.cjs'), format: 'cjs', comments: false },
-    });
-  },
-});
+export function partsOfRxjs(plugins) {
+  const used = new Set();
+  const names = () => [...used].sort().join(', ');
+  return {
+    name: 'parts of rxjs',
+    renderChunk(code, { fileName, imports }) {
+      if (!imports.includes('rxjs')) return undefined;
+      const { source, specifiers } = importsOf(this.parse(code)).find((node) => node.source.value === 'rxjs');
+      for (const { imported } of specifiers) used.add(imported.name);
+      const path = posix.relative(posix.dirname(fileName), DOOR).replace(/^\w/, './$&');
+      return applyEdits(code, [[source.start, source.end, JSON.stringify(path)]]);
+    },
+    generateBundle() {
+      this.emitFile({ type: 'prebuilt-chunk', fileName: DOOR, code: `export { ${names()} } from "#rxjs";\n` });
+    },
+    async writeBundle({ dir }) {
+      await build({
+        input: 'used',
+        platform: 'node',
+        // The file of tslib for Node defines its helpers as globals.
+        resolve: { alias: { tslib: 'tslib/tslib.es6.mjs' } },
+        treeshake: { moduleSideEffects: false },
+        experimental: { attachDebugInfo: 'none' },
+        plugins: [only(names()), ...plugins],
+        output: { file: join(dir, 'peers/rxjs.cjs'), format: 'cjs', comments: false },
+      });
+    },
+  };
+}
 
 const only = (names) => ({
   name: 'only these names',
