@@ -30,8 +30,12 @@ const NODE = { ...COMMON, platform: 'node', external: [...PEERS, '#opentelemetry
 /** Chunks are as deep in the package as their sources, so `../../../package.json` is right in both. */
 const NODE_OUTPUT = { ...READABLE, dir: 'dist/node', chunkFileNames: 'chunks/[name].js' };
 
-/** Tools that copy only the needed files, such as Nitro, do not look into worker files. This makes them copy what those import. */
-const NAME_THE_WORKER = `if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ "../worker.js", import.meta.url);`;
+/**
+ * Tools that copy only the needed files, such as Nitro, do not look into worker files. This makes them copy what those import.
+ * They follow a constant. Parcel does not, which is good: it would make a bundle of that file, and break the workers.
+ */
+const NAME_THE_WORKER = `const importedByWorkers = "../worker.js";
+if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ importedByWorkers, import.meta.url);`;
 
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />';
 

@@ -231,7 +231,7 @@ describe('without the packages that an optional part needs', () => {
     for (const name of ['@opentelemetry/api', '@nats-io/transport-node']) {
       expect(included).toContain(`node_modules/${name}/`);
     }
-    expect(included).not.toMatch(/require-packages|dist\/node\/peers/);
+    expect(included).not.toMatch(/require-packages|peers\/(opentelemetry|nats-client|rxjs\.cjs)/);
   });
 });
 
