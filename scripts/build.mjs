@@ -98,16 +98,16 @@ const PACKAGE = [
     },
   },
 
-  // Workers share no state with the pool, and start fastest from one file.
-  {
+  // Workers share no state with the pool, and start fastest from one file. A worker process loads a second one.
+  // These two share no chunk either: Parcel would run it too early.
+  ...[sources(['worker']), { 'process/pool-pipe': 'src/runtime/node/process/pool-pipe.ts' }].map((input) => ({
     ...NODE,
-    input: sources(['worker']),
+    input,
+    external: ['./process/pool-pipe.js'],
+    makeAbsoluteExternalsRelative: false,
     plugins: [licences(), builtinsWithoutImport(), commonJs()],
-    output: {
-      ...NODE_OUTPUT,
-      chunkFileNames: 'chunks/worker-[name].js',
-    },
-  },
+    output: NODE_OUTPUT,
+  })),
 
   // Pages and their workers.
   {

@@ -16,7 +16,7 @@ export const commonJs = () => ({
     mkdirSync(OUT, { recursive: true });
     for (const { fileName, code, isEntry, name } of Object.values(bundle)) {
       if (name.startsWith('command/')) continue;
-      edits[fileName] = editsOf(this.parse(code), fileName);
+      edits[`../node/${fileName}`] = editsOf(this.parse(code), fileName);
       if (isEntry && !name.includes('/')) writeFileSync(`${OUT}/${name}.cjs`, entry(fileName));
     }
     writeFileSync(`${OUT}/edits.json`, JSON.stringify(edits));
@@ -29,7 +29,7 @@ const entry = (file) => `try {
 } catch (error) {
   // Jest cannot require an ES module. Some of its versions take it for a script with a mistake.
   if (error.code !== 'ERR_REQUIRE_ESM' && error.name !== 'SyntaxError') throw error;
-  module.exports = require('./load.cjs')('${file}');
+  module.exports = require('./load.cjs')(require.resolve('../node/${file}'));
 }
 `;
 
@@ -63,6 +63,6 @@ function editsOf(program, file) {
 /** Returns the code that loads what a file imports. */
 function loading(specifier, file) {
   const target = imports[specifier]?.default;
-  const path = target ? posix.relative('dist/node', target) : posix.join(file, '..', specifier);
+  const path = target ? posix.relative(posix.join('dist/node', file, '..'), target) : specifier;
   return `__load(${JSON.stringify(path)})`;
 }
