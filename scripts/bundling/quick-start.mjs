@@ -1,4 +1,5 @@
 // Two plugins that shorten the start of a program: `npm run bench -- short`.
+import { writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join, posix, relative, resolve } from 'node:path';
 import { build } from 'rolldown';
@@ -52,8 +53,11 @@ export function partsOfRxjs(plugins) {
         treeshake: { moduleSideEffects: false },
         experimental: { attachDebugInfo: 'none' },
         plugins: [only(names()), ...plugins],
-        output: { file: join(dir, 'peers/rxjs.cjs'), format: 'cjs', comments: false },
+        output: { file: join(dir, 'peers/rxjs-parts.cjs'), format: 'cjs', comments: false },
       });
+      // Node scans a CommonJS file that is imported for its names. For the whole code, that would take 30 ms.
+      const members = [...used].sort().map((name) => `exports.${name} = parts.${name};\n`);
+      writeFileSync(join(dir, 'peers/rxjs.cjs'), `const parts = require('./rxjs-parts.cjs');\n${members.join('')}`);
     },
   };
 }
