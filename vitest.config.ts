@@ -11,7 +11,6 @@ export const alias = [
   { find: /^rearguard$/, replacement: at('src/index.ts') },
   { find: /^rearguard\/(\w+)$/, replacement: at('src/$1.ts') },
   { find: /^#platform$/, replacement: at('src/runtime/node/node-main.ts') },
-  { find: /^#registered-errors$/, replacement: at('src/wire/registered-errors.ts') },
   { find: /^#node-option-rules$/, replacement: at('src/options/node-option-rules.ts') },
   { find: /^#inline$/, replacement: at('src/link/inline/eager-inline.ts') },
   { find: /^#opentelemetry$/, replacement: at('src/otel/installed-api.ts') },

@@ -185,7 +185,7 @@ module.exports = {
       to: {
         dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown', 'npm-optional', 'npm-bundled'],
         dependencyTypesNot: ['npm', 'npm-peer'],
-        pathNot: 'node_modules/(cli-truncate|dequal|devalue|leven|log-update|picocolors|pretty-ms|serialize-error)/',
+        pathNot: 'node_modules/(cli-truncate|dequal|devalue|leven|log-update|picocolors|pretty-ms)/',
       },
     },
     {

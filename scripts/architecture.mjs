@@ -32,7 +32,6 @@ const tsConfig = extractTSConfig(options.tsConfig.fileName);
 const alias = {
   '#platform': resolve('src/runtime/node/node-main.ts'),
   '#worker-platform': resolve('src/runtime/node/node-worker.ts'),
-  '#registered-errors': resolve('src/wire/registered-errors.ts'),
   '#node-option-rules': resolve('src/options/node-option-rules.ts'),
   '#inline': resolve('src/link/inline/eager-inline.ts'),
   '#opentelemetry': resolve('src/otel/installed-api.ts'),

@@ -1,5 +1,5 @@
 import type { KeyAndPriority, LeaseId, Task } from '../contract/task.js';
-import { decodeError } from '../wire/decode-registered-error.js';
+import { decodeError } from '../wire/decode-error.js';
 import type { EncodedError, OutcomesFrame } from '../wire/worker-frames.js';
 import type { BrokenRule, Children, FailedAnswer, PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';

@@ -1,7 +1,7 @@
 import { IdMap } from '../collections/id-map.js';
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../contract/task.js';
 import type { Loss } from '../link/link.js';
-import { encodeError } from '../wire/decode-registered-error.js';
+import { encodeError } from '../wire/encode-error.js';
 import { estimateBytes } from '../wire/estimate-bytes.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
 import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../wire/worker-frames.js';

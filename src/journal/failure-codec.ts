@@ -1,6 +1,7 @@
 import type { FailedAttempt } from '../contract/outcome.js';
 import { TaskError, TaskTimeoutError, WorkerLostError } from '../errors/error-classes.js';
-import { decodeError, encodeError } from '../wire/decode-registered-error.js';
+import { decodeError } from '../wire/decode-error.js';
+import { encodeError } from '../wire/encode-error.js';
 import type { EncodedError } from '../wire/worker-frames.js';
 
 /** A task that has failed and is not retried. */

@@ -1,5 +1,6 @@
 import { stringify, unflatten } from 'devalue';
-import { decodeError, encodeError } from '../wire/decode-registered-error.js';
+import { decodeError } from '../wire/decode-error.js';
+import { encodeError } from '../wire/encode-error.js';
 import type { EncodedError } from '../wire/worker-frames.js';
 
 /** The only property of an object that stands for a value which JSON cannot hold. */

@@ -12,7 +12,7 @@ import { solverRefusal } from '../options/check-solver-name.js';
 import { cloneOption } from '../options/clone-option.js';
 import { windowMismatch } from '../options/window-option-rules.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
-import { encodeError } from '../wire/decode-registered-error.js';
+import { encodeError } from '../wire/encode-error.js';
 import type { CloneRules } from '../wire/value-format.js';
 import { CallLimit } from './call-limit.js';
 import { CallsBySolver } from './calls-by-solver.js';

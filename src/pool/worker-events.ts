@@ -8,7 +8,7 @@ import { describeThrown } from '../errors/describe-thrown.js';
 import { SpawnError } from '../errors/error-classes.js';
 import type { Loss } from '../link/link.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
-import { decodeError } from '../wire/decode-registered-error.js';
+import { decodeError } from '../wire/decode-error.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
 import type { UpFrame } from '../wire/worker-frames.js';
 import type { PoolCrew } from './pool-types.js';

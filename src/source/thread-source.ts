@@ -2,7 +2,7 @@ import type { MemberState } from '../contract/quorum.js';
 import type { Source, SourceSink } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../link/scheduler-link.js';
-import { decodeError } from '../wire/decode-registered-error.js';
+import { decodeError } from '../wire/decode-error.js';
 import type { SchedulerUpFrame } from '../wire/scheduler-frames.js';
 import type { EncodedError } from '../wire/worker-frames.js';
 import { reportUnhandled } from './report-unhandled.js';

@@ -5,11 +5,8 @@ export const HIDDEN: readonly string[] = ['cause', 'errors'];
 /** Properties that are not enumerable on a native `SuppressedError`. */
 export const SUPPRESSED: readonly string[] = ['error', 'suppressed'];
 
-/** Makes an error of the class with this name. Returns an `Error` or undefined if the class is unknown. */
-export type MakeError = (name: string) => Error | undefined;
-
-/** Makes errors of the built-in classes. */
-export const builtIn: MakeError = (name) => {
+/** Makes an error of the built-in class with this name, if there is one. */
+export function builtIn(name: string): Error | undefined {
   const known: unknown = Reflect.get(globalThis, name);
   if (typeof known !== 'function' || !(known.prototype instanceof Error)) return undefined;
   try {
@@ -18,17 +15,17 @@ export const builtIn: MakeError = (name) => {
   } catch {
     return undefined;
   }
-};
+}
 
 const define = (target: unknown, key: string, value: unknown, enumerable: boolean): boolean =>
   Reflect.defineProperty(target as object, key, { value, enumerable, configurable: true, writable: true });
 
-function restore(part: EncodedPart, make: MakeError): unknown {
+function restore(part: EncodedPart): unknown {
   if (part.kind === 'value') return part.value;
   const { names, message, stack } = part;
   let error: Error | undefined;
   for (const name of names) {
-    error = make(name);
+    error = builtIn(name);
     if (error && error.constructor !== Error) break;
   }
   error ??= new Error();
@@ -40,13 +37,9 @@ function restore(part: EncodedPart, make: MakeError): unknown {
   return error;
 }
 
-/**
- * Restores a thrown value from the result of `encodeError`.
- *
- * @param make - makes an error by the name of its class
- */
-export function decodeError(encoded: EncodedError, make: MakeError = builtIn): unknown {
-  const values = encoded.map((part) => restore(part, make));
+/** Restores a thrown value from the result of `encodeError`. */
+export function decodeError(encoded: EncodedError): unknown {
+  const values = encoded.map(restore);
   encoded.forEach((part, at) => {
     if (part.kind === 'value') return;
     const hidden = part.names.includes('SuppressedError') ? [...HIDDEN, ...SUPPRESSED] : HIDDEN;

@@ -159,8 +159,8 @@ function encodePart(value: unknown, add: Add, copy: Copy): EncodedPart {
  * properties of all types that structured clone supports (`Date`, `Map`, bytes, bigints …); a `URL` as its text. A thrown value that is not
  * an error arrives unchanged if it can be cloned, or else as a `NonError` that shows it in its message.
  *
- * Not kept: custom error classes, although `name` still names them (the receiving side can register them with
- * `addKnownErrorConstructor` of `serialize-error`); classes of other objects; functions, symbols, and properties that throw when
+ * Not kept: custom error classes, although `name` still names them;
+ * classes of other objects; functions, symbols, and properties that throw when
  * read. A property that cannot be cloned is reduced to a JSON-like copy, three levels deep. At most 5,000 linked errors are kept; an additional error says that others are missing.
  * An error inside another object in a property keeps only what structured clone keeps.
  *

@@ -4,7 +4,7 @@ import type { LinkFault } from '../../contract/link-fault.js';
 import type { SolverModule } from '../../contract/solver.js';
 import type { LeaseId } from '../../contract/task.js';
 import type { TransferList } from '../../contract/transfer-list.js';
-import { decodeError } from '../../wire/decode-registered-error.js';
+import { decodeError } from '../../wire/decode-error.js';
 import { packDown, unpackDown } from '../../wire/frame-codec.js';
 import { AnswerReader } from '../../wire/outbox-reader.js';
 import { detach, snapshot } from '../../wire/pack-values.js';

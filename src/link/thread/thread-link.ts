@@ -9,7 +9,7 @@ import type {
   ThreadOptions,
   WorkerSource,
 } from '../../runtime/platform-types.js';
-import { decodeError } from '../../wire/decode-registered-error.js';
+import { decodeError } from '../../wire/decode-error.js';
 import { packDown } from '../../wire/frame-codec.js';
 import type { WorkerInit } from '../../wire/handshake.js';
 import { AnswerReader } from '../../wire/outbox-reader.js';

@@ -5,7 +5,7 @@ import { serves } from '../../dispatch/plan/model/lanes.js';
 import { taskOf } from '../../dispatch/plan/model/leases.js';
 import type { Loss } from '../../link/link.js';
 import type { PoolEngine } from '../../pool/pool-engine.js';
-import { decodeError } from '../../wire/decode-registered-error.js';
+import { decodeError } from '../../wire/decode-error.js';
 import type { DownFrame, TasksFrame } from '../../wire/worker-frames.js';
 import type { Answer, SlotLost } from '../protocol/messages.js';
 import { batchMessage, LOST_WITH_HOST } from './batch-message.js';

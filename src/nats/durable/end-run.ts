@@ -1,6 +1,6 @@
 import { describeThrown } from '../../errors/describe-thrown.js';
 import type { Ending } from '../../pool/pool-types.js';
-import { encodeError } from '../../wire/decode-registered-error.js';
+import { encodeError } from '../../wire/encode-error.js';
 import type { EncodedError } from '../../wire/worker-frames.js';
 import type { RemoteCrew } from '../controller/remote-crew.js';
 import { ConnectionError, ReplacedError, RunDeletedError, StorageFullError } from '../nats-errors.js';

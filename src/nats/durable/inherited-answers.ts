@@ -5,7 +5,7 @@ import { taskError, timeoutError } from '../../dispatch/task-errors.js';
 import { WorkerLostError } from '../../errors/error-classes.js';
 import { decodeFailure, encodeFailure } from '../../journal/failure-codec.js';
 import { retryAfter } from '../../pool/retry-policy.js';
-import { decodeError } from '../../wire/decode-registered-error.js';
+import { decodeError } from '../../wire/decode-error.js';
 import type { EncodedError, OutcomesFrame, PartsFrame } from '../../wire/worker-frames.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import { type About, type Answer, itemAt, type TaskName } from '../protocol/messages.js';

@@ -1,6 +1,6 @@
 import type { BrokerStream, StreamFault, StreamInfo } from '../../contract/broker.js';
 import { describeThrown } from '../../errors/describe-thrown.js';
-import { decodeError } from '../../wire/decode-registered-error.js';
+import { decodeError } from '../../wire/decode-error.js';
 import { RunEndedError } from '../nats-errors.js';
 import { decode } from '../protocol/codec.js';
 import { Reassembler, readPacket, writeNotice } from '../protocol/packet.js';

@@ -1,6 +1,6 @@
 import type { LeaseId } from '../../contract/task.js';
 import { cloneError } from '../../wire/clone-error.js';
-import { encodeError } from '../../wire/decode-registered-error.js';
+import { encodeError } from '../../wire/encode-error.js';
 import type { OutcomesFrame, ProgressFrame, UpFrame } from '../../wire/worker-frames.js';
 import { type About, itemAt } from '../protocol/messages.js';
 import { type Batch, batchOfLease, type HostWorker } from './host-model.js';

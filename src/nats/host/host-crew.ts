@@ -15,7 +15,7 @@ import { windowLinks } from '../../link/window-link.js';
 import { describeLoss, noWorkersError, replacementWarning } from '../../pool/worker-events.js';
 import { PoolMembership } from '../../quorum/pool-members.js';
 import type { PrintedBy } from '../../runtime/platform-types.js';
-import { decodeError } from '../../wire/decode-registered-error.js';
+import { decodeError } from '../../wire/decode-error.js';
 import { elapsedMs, type RunningLease } from '../../wire/shared-lease-state.js';
 import type { UpFrame } from '../../wire/worker-frames.js';
 import type { CheckedHost } from '../options/check-nats-options.js';

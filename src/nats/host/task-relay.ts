@@ -6,7 +6,7 @@ import { DeadlineTimer } from '../../dispatch/deadline-timer.js';
 import { timeoutError } from '../../dispatch/task-errors.js';
 import type { Loss, OpenLink } from '../../link/link.js';
 import { cloneError } from '../../wire/clone-error.js';
-import { encodeError } from '../../wire/decode-registered-error.js';
+import { encodeError } from '../../wire/encode-error.js';
 import { type RunningLease, tagOf } from '../../wire/shared-lease-state.js';
 import type { EncodedError, OutcomesFrame, PartsRun, UpFrame } from '../../wire/worker-frames.js';
 import { INHERITED, itemAt } from '../protocol/messages.js';

@@ -1,6 +1,6 @@
 import type { LeaseId } from '../../contract/task.js';
 import { terminateStrayWorker } from '../../interop/terminate-stray-worker.js';
-import { decodeError } from '../../wire/decode-registered-error.js';
+import { decodeError } from '../../wire/decode-error.js';
 import { nextTurn } from '../next-turn.js';
 import type { drainOn as drainOnInNode } from '../node/drain-on-signal.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/heap-limit.js';

@@ -1,4 +1,4 @@
-import { encodeError } from '../../wire/decode-registered-error.js';
+import { encodeError } from '../../wire/encode-error.js';
 import { type Control, UNREADABLE_FRAME } from '../../wire/handshake.js';
 import type { MemoryUse } from '../../wire/worker-frames.js';
 import type { captureOutput as captureOutputInNode } from '../node/capture-output.js';

@@ -1,4 +1,4 @@
-import { encodeError } from '../../../src/wire/decode-registered-error.js';
+import { encodeError } from '../../../src/wire/encode-error.js';
 import { type RunningLease, tagOf } from '../../../src/wire/shared-lease-state.js';
 import type { DownFrame, OutcomesFrame, TasksFrame } from '../../../src/wire/worker-frames.js';
 

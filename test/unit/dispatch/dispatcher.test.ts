@@ -5,7 +5,7 @@ import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
 import type { FeedPorts } from '../../../src/dispatch/feed-ports.js';
 import type { FeedConfig } from '../../../src/dispatch/plan/model/plan-state.js';
 import { FifoQueue } from '../../../src/queue/fifo-queue.js';
-import { encodeError } from '../../../src/wire/decode-registered-error.js';
+import { encodeError } from '../../../src/wire/encode-error.js';
 import { type RunningLease, tagOf } from '../../../src/wire/shared-lease-state.js';
 import type { DownFrame, OutcomesFrame, TasksFrame } from '../../../src/wire/worker-frames.js';
 

@@ -4,7 +4,7 @@ import type { Link, Loss } from '../../../src/link/link.js';
 import { threadLinks } from '../../../src/link/thread/thread-link.js';
 import { NodeLingeringThreads } from '../../../src/runtime/node/lingering-threads.js';
 import type { ThreadEvents } from '../../../src/runtime/platform-types.js';
-import { encodeError } from '../../../src/wire/decode-registered-error.js';
+import { encodeError } from '../../../src/wire/encode-error.js';
 import type { WorkerInit } from '../../../src/wire/handshake.js';
 import { unpack } from '../../../src/wire/pack-values.js';
 import { type LeaseBlock, tagOf } from '../../../src/wire/shared-lease-state.js';

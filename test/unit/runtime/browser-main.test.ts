@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { nextTurn } from '../../../src/runtime/next-turn.js';
 import type { RawThread } from '../../../src/runtime/platform-types.js';
 import type { Notice } from '../../../src/runtime/thread-notices.js';
-import { encodeError } from '../../../src/wire/decode-registered-error.js';
+import { encodeError } from '../../../src/wire/encode-error.js';
 
 const { startThread } = await import('../../../src/runtime/browser/browser-main.js');
 

@@ -1,7 +1,7 @@
 import type { MemberState } from '../../../src/contract/quorum.js';
 import type { SchedulerThreadEvents } from '../../../src/link/scheduler-link.js';
 import type { StartScheduler } from '../../../src/source/from-thread.js';
-import { encodeError } from '../../../src/wire/decode-registered-error.js';
+import { encodeError } from '../../../src/wire/encode-error.js';
 
 /** A fake thread that the test controls. It records the frames it gets. */
 export class FakeThread {

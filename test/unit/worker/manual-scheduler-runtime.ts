@@ -1,5 +1,5 @@
 import type { MakeTasks } from '../../../src/contract/thread-scheduler.js';
-import { decodeError } from '../../../src/wire/decode-registered-error.js';
+import { decodeError } from '../../../src/wire/decode-error.js';
 import { detach } from '../../../src/wire/pack-values.js';
 import { readSchedulerFrame, type SchedulerUpFrame } from '../../../src/wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../../../src/worker/scheduler/scheduler-runtime.js';

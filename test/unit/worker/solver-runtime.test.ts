@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { decodeError } from '../../../src/wire/decode-registered-error.js';
+import { decodeError } from '../../../src/wire/decode-error.js';
 import { runningLeases } from '../../../src/wire/shared-lease-state.js';
 import { abort, broadcast, gate, settled, stop, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
 

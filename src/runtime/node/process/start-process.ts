@@ -5,7 +5,7 @@ import process from 'node:process';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { ResourceLimits } from '../../../contract/pool-options.js';
-import { decodeError } from '../../../wire/decode-registered-error.js';
+import { decodeError } from '../../../wire/decode-error.js';
 import type {
   Killed,
   LocalPort,

@@ -1,8 +1,8 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
-import { addKnownErrorConstructor, NonError } from 'serialize-error';
 import { describe, expect, test } from 'vitest';
-import { decodeError, encodeError } from '../../../src/wire/decode-registered-error.js';
+import { decodeError } from '../../../src/wire/decode-error.js';
+import { encodeError } from '../../../src/wire/encode-error.js';
 import { runs } from '../../support/property-runs.js';
 
 const across = (thrown: unknown): unknown => decodeError(structuredClone(encodeError(thrown)));
@@ -44,7 +44,7 @@ describe('an error arrives with', () => {
   test('its stack', () => {
     const thrown = new Error('broken');
     expect(errorAcross(thrown).stack).toBe(thrown.stack);
-    expect(thrown.stack).toContain('decode-registered-error.test');
+    expect(thrown.stack).toContain('encode-error.test');
   });
 
   test('no properties it did not have', () => {
@@ -73,16 +73,6 @@ describe('an error arrives with', () => {
   test('the name it was given itself', () => {
     expect(errorAcross(Object.assign(new Error('stop'), { name: 'AbortError' })).name).toBe('AbortError');
     expect(errorAcross(Object.assign(new TypeError('stop'), { name: 'Error' }))).toMatchObject({ name: 'Error' });
-  });
-
-  test('its own class, if serialize-error knows it', () => {
-    class KnownError extends Error {
-      override name = 'KnownError';
-    }
-    addKnownErrorConstructor(KnownError);
-    const error = errorAcross(Object.assign(new KnownError('mine'), { code: 7 }));
-    expect(error).toBeInstanceOf(KnownError);
-    expect(error).toMatchObject({ name: 'KnownError', message: 'mine', code: 7 });
   });
 
   test('its code and the properties of a system error', () => {
@@ -249,7 +239,6 @@ describe('what cannot be cloned arrives as a NonError that shows it:', () => {
     ['a promise', Promise.resolve(), 'Non-error value: {}'],
   ])('%s', (_, thrown, message) => {
     const error = errorAcross(thrown);
-    expect(error).toBeInstanceOf(NonError);
     expect(error.name).toBe('NonError');
     expect(error.message).toBe(message);
   });
@@ -454,7 +443,6 @@ describe('whatever is thrown', () => {
     Custom: () => new Custom('m'),
     DOMException: () => new DOMException('m', 'AbortError'),
     AggregateError: () => new AggregateError(['a', new Error('b')], 'm'),
-    NonError: () => new NonError('m'),
   };
 
   const recipe = fc.letrec<{ any: Recipe; error: Recipe }>((tie) => ({
