@@ -1,4 +1,4 @@
-import { copyFileSync, mkdtempSync, rmSync, utimesSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
@@ -11,7 +11,9 @@ import { closed, type Deed, expectEnd, fixture } from '../support/mission.js';
 expectNothingLeftBehind();
 
 // In a folder inside of the project, so that the worker finds the package.
-const home = mkdtempSync(join(import.meta.dirname, '../../build/shared-pool-'));
+const build = join(import.meta.dirname, '../../build');
+mkdirSync(build, { recursive: true });
+const home = mkdtempSync(join(build, 'shared-pool-'));
 afterAll(() => rmSync(home, { recursive: true }));
 const file = join(home, 'any.worker.mjs');
 copyFileSync(fixture('any.worker.mjs'), file);

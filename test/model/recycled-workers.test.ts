@@ -4,12 +4,13 @@ import { openPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
+import { scaled } from '../support/property-runs.js';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-test('ten thousand recycled workers leave no worker behind in memory', async () => {
-  const workers = 10_000;
+test('thousands of recycled workers leave no worker behind in memory', async () => {
+  const workers = scaled(10_000);
   let started = 0;
   let collected = 0;
   const registry = new FinalizationRegistry<undefined>(() => {

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeBatchSolver } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, test, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/mission.js';
+import { scaled } from '../../support/property-runs.js';
 import { after, finish, open, wait } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -78,9 +79,9 @@ describe.each(['a stream', 'calls'])('in %s', (way) => {
 });
 
 describe('perKey', () => {
-  test('serves a tenant with three calls beside one with 100,000', async () => {
+  test('serves a tenant with three calls beside one with very many', async () => {
     const { pool, begun } = await open({ size: 1, perKey: fair });
-    for (let i = 0; i < 100_000; i++) void pool.run('a', { key: 'a' });
+    for (let i = 0; i < scaled(100_000); i++) void pool.run('a', { key: 'a' });
     for (let i = 0; i < 3; i++) void pool.run('b', { key: 'b' });
     await vi.advanceTimersByTimeAsync(6500);
     expect(begun()).toBe('a@0 a@1 b@2 a@3 b@4 a@5 b@6');
