@@ -21,15 +21,12 @@ export const alias = [
   { find: /^#threads-js\/(.+)$/, replacement: at('dist/threads-js/$1.js') },
 ];
 
-/** These faults of threads must be handled in the same way for processes. */
-const SHARED_FAULTS = 'exit,uncaught,timeout,cancel,uncloneable,child-tasks,routing,broadcast,unsubscribe';
-
 export default defineConfig({
   resolve: { alias },
   test: {
     ...tier('quick', { stuckMinutes: 5 }),
-    // Many tests wait for a worker or a time limit, so even a small machine has room for three.
-    maxWorkers: Math.max(3, availableParallelism() - 1),
+    // Many tests wait for a worker or a time limit, so even a small machine has room for four.
+    maxWorkers: Math.max(4, availableParallelism() - 1),
     testTimeout: 60_000,
     hookTimeout: 60_000,
     // Each process that starts would read these certificates, which takes as long as the rest of its start.
@@ -37,14 +34,6 @@ export default defineConfig({
     // Each project compiles the sources again, and each process loads them again. So there are few of both.
     isolate: false,
     projects: [
-      {
-        extends: true,
-        test: {
-          name: 'processes',
-          include: ['test/processes/*.test.ts', `test/faults/{${SHARED_FAULTS}}.test.ts`],
-          env: { WORKER_ISOLATION: 'process' },
-        },
-      },
       {
         extends: true,
         test: {

@@ -8,7 +8,8 @@ import { BaseSequencer } from 'vitest/node';
 export class ProjectSequencer extends BaseSequencer {
   async sort(files) {
     const { projects, config } = this.ctx;
-    const rank = ({ project }) => projects.indexOf(project);
+    // Unit tests are short. At the end, they fill the processors while the last long file runs.
+    const rank = ({ project, moduleId }) => 2 * projects.indexOf(project) + moduleId.includes('/test/unit/');
     const lot = ({ moduleId }) =>
       createHash('sha256')
         .update(`${config.sequence.seed} ${moduleId.slice(config.root.length)}`)

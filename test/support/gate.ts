@@ -4,7 +4,7 @@ import { isolation } from './isolation.js';
 /** Counters that workers can change: see `fixtures/shared-cells.mjs`. */
 export type SharedCells = Int32Array<SharedArrayBuffer> | { readonly folder: string };
 
-export const sharedCells = (count: number, kind: typeof isolation = isolation): SharedCells => openCells(kind, count);
+export const sharedCells = (count: number, kind = isolation()): SharedCells => openCells(kind, count);
 
 /** The values of the first cells. */
 export const valuesOf = (cells: SharedCells, count: number): number[] =>

@@ -1,2 +1,11 @@
-/** How the workers of the tests are isolated. Their tests run once with threads and once with processes. */
-export const isolation = process.env.WORKER_ISOLATION === 'process' ? 'process' : 'thread';
+import { describe, expect } from 'vitest';
+
+/** How the workers of the running test are isolated: as processes in `test/processes`, and elsewhere as threads. */
+export const isolation = (): 'process' | 'thread' =>
+  expect.getState().testPath?.includes('/test/processes/') ? 'process' : 'thread';
+
+/** Runs files of `test/faults` again, from a file of `test/processes`. */
+export function describeFaults(...names: string[]): void {
+  // With a query it is another module than the one that this process may have run with threads.
+  describe.each(names)('%s', (name) => import(/* @vite-ignore */ `../faults/${name}.test.ts?processes`));
+}

@@ -25,12 +25,14 @@ export async function mission(
   scheduler: WorkerPoolOptions<Deed, unknown>['scheduler'],
   options: Partial<WorkerPoolOptions<Deed, unknown>> = {},
 ): Promise<Report> {
-  return report(workerPool<Deed, unknown>({ size: 2, isolation, worker: anyWorker, ...options, scheduler }));
+  return report(
+    workerPool<Deed, unknown>({ size: 2, isolation: isolation(), worker: anyWorker, ...options, scheduler }),
+  );
 }
 
 /** Opens a pool of two workers that do what the tasks say. */
 export const open = (options: PoolOptions = {}): Pool<Deed, unknown> =>
-  openPool(anyWorker, { size: 2, isolation, ...options });
+  openPool(anyWorker, { size: 2, isolation: isolation(), ...options });
 
 export const echoes = (count: number): Deed[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
 

@@ -18,8 +18,8 @@ export const tier = (name: string, { setup = '', stuckMinutes = 15 }): TestUserC
   silent: 'passed-only',
 });
 
-/** The folders of `test` that the first tier runs with threads. */
-export const QUICK_FOLDERS: string[] = ['integration', 'faults', 'contract', 'model', 'types', 'unit'];
+/** The folders of `test` that the first tier runs. */
+export const QUICK_FOLDERS: string[] = ['processes', 'integration', 'faults', 'contract', 'model', 'types', 'unit'];
 
 /** Finds test files by their text, so that nobody has to keep a list. */
 const filesWith = (text: RegExp): string[] =>

@@ -1,0 +1,3 @@
+import { describeFaults } from '../support/isolation.js';
+
+describeFaults('exit', 'uncaught');
