@@ -3,6 +3,7 @@
 const { readFileSync } = require('node:fs');
 const { join, relative } = require('node:path');
 const { pathToFileURL } = require('node:url');
+const { runInThisContext } = require('node:vm');
 const edits = require('./edits.json');
 
 const loaded = new Map();
@@ -18,9 +19,19 @@ module.exports = function load(file) {
     );
     const script = `(function (__exports, __load, __meta) { 'use strict'; ${code}\n})\n//# sourceURL=${url}`;
     const members = {};
-    // biome-ignore lint/security/noGlobalEval: unlike `node:vm`, it gives the code the globals of the test, such as its fake timers.
-    globalThis.eval(script)(members, (path) => load(join(file, '..', path)), { url });
+    evaluate(script)(members, (path) => load(join(file, '..', path)), { url });
     loaded.set(file, members);
   }
   return loaded.get(file);
 };
+
+function evaluate(script) {
+  try {
+    // biome-ignore lint/security/noGlobalEval: unlike `node:vm`, it gives the code the globals of the test, such as its fake timers.
+    return globalThis.eval(script);
+  } catch (error) {
+    // A process may forbid `eval`.
+    if (error.name !== 'EvalError') throw error;
+    return runInThisContext(script);
+  }
+}

@@ -1,4 +1,4 @@
-// The script of the page that rearguard/report writes: see scripts/bundle-report-page.mjs.
+// The script of the page that rearguard/report writes: see scripts/build.mjs.
 import { areaY, axisX, axisY, dot, lineY, plot, rect, rectY, ruleY } from '@observablehq/plot';
 
 const run = JSON.parse(document.getElementById('run').textContent);

@@ -67,6 +67,8 @@ async function install(projects) {
 
 async function npmCi(folder) {
   const args = ['ci', '--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
+  // Under `npm publish --dry-run`, npm would install nothing.
+  args.push('--dry-run=false');
   await promisify(execFile)('npm', args, { cwd: folder, shell: process.platform === 'win32' }).catch(({ stderr }) => {
     throw new Error(`npm ci failed in ${folder}:\n${stderr}`);
   });

@@ -2,6 +2,7 @@ import { type WorkerPool, type WorkerPoolOptions, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
+import { isolation } from '../support/isolation.js';
 import { anyWorker, type Deed, echoes, expectEnd, latest, open, until, workersIn } from '../support/mission.js';
 
 expectNothingLeftBehind();
@@ -19,7 +20,7 @@ function* endless(task: (n: number) => Deed = (value) => ({ do: 'echo', value })
 function start(options: Partial<WorkerPoolOptions<Deed, unknown>> = {}) {
   returned = 0;
   const scheduler = () => endless();
-  const all = { scheduler, worker: anyWorker, size: 2, queueCapacity: 8, ...options };
+  const all = { scheduler, worker: anyWorker, size: 2, isolation: isolation(), queueCapacity: 8, ...options };
   const pool$: WorkerPool<unknown> = workerPool<Deed, unknown>(all);
   const heard: unknown[] = [];
   const subscription = pool$.subscribe({

@@ -240,12 +240,13 @@ describe('a mission', () => {
     expect(await node('mission.mjs')).toBe('1 4 9');
   });
 
-  test.each([[], ['--no-experimental-require-module']])(
-    'runs from CommonJS %j, and the process ends by itself',
-    async (...options) => {
-      expect(await node(...options, 'mission.cjs')).toBe('1 4 9');
-    },
-  );
+  test.each([
+    [],
+    ['--no-experimental-require-module'],
+    ['--no-experimental-require-module', '--disallow-code-generation-from-strings'],
+  ])('runs from CommonJS %j, and the process ends by itself', async (...options) => {
+    expect(await node(...options, 'mission.cjs')).toBe('1 4 9');
+  });
 });
 
 describe.concurrent('a TypeScript consumer that checks its libraries', () => {

@@ -2,6 +2,7 @@
 export const userEnvironment = (): NodeJS.ProcessEnv =>
   Object.fromEntries(
     Object.entries(process.env).filter(
-      ([name]) => !/^(VITEST|NODE_(ENV|OPTIONS)|npm_(package|lifecycle|config_local_prefix)|INIT_CWD)/.test(name),
+      ([name]) =>
+        !/^(VITEST|NODE_(ENV|OPTIONS)|npm_(package|lifecycle|config_local_prefix|config_dry_run)|INIT_CWD)/.test(name),
     ),
   );

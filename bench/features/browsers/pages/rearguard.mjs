@@ -1,4 +1,4 @@
-import { openPool } from '../../../../dist/node/index.js';
+import { openPool } from '../../../../dist/browser/index.js';
 
 const pool = openPool(new URL('/workers/rearguard.js', location.href), { size: 2 });
 document.title = await pool.run(1);

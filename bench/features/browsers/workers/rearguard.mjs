@@ -1,3 +1,3 @@
-import { exposeSolver } from '../../../../dist/node/worker.js';
+import { exposeSolver } from '../../../../dist/browser/worker.js';
 
 export default exposeSolver((n) => n + 1);
