@@ -1,10 +1,11 @@
 import { Worker } from 'node:worker_threads';
 import { fromThread, openPool, type Scheduler, SourceError, SpawnError, type WorkerPool, workerPool } from 'rearguard';
 import { config, take } from 'rxjs';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, anyWorker, type Deed, fixture, latest, mission, report, until } from '../support/mission.js';
+import { waitFor } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
 
@@ -69,7 +70,7 @@ describe('a scheduler in a thread of its own', () => {
     });
     const subscription = pool$.subscribe();
     await held.arrived(2);
-    await vi.waitFor(() => expect(state(pool$)).toBe('idle'));
+    await waitFor(() => expect(state(pool$)).toBe('idle'));
     expect(count.pulled).toBe(10);
     expect(latest(pool$.status$)).toMatchObject({ pulled: 10, queued: 8, inFlight: 2 });
     subscription.unsubscribe();
@@ -180,7 +181,7 @@ describe('a scheduler in a thread that is stopped early', () => {
       stopTimeout: 100,
     });
     const ended = report(pool$);
-    await vi.waitFor(() => expect(count.pulled).toBe(1));
+    await waitFor(() => expect(count.pulled).toBe(1));
     pool$.drain();
     const { failure, quorum } = await ended;
     expect(failure).toBeUndefined();
@@ -205,7 +206,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     const pool$ = workerPool<Deed, unknown>({ scheduler: scheduler('throwsWhenReleased'), worker: anyWorker, size: 1 });
     await all(pool$.pipe(take(1)));
     await stopped(pool$);
-    await vi.waitFor(() => expect(unhandled).toMatchObject([{ message: 'while releasing' }]));
+    await waitFor(() => expect(unhandled).toMatchObject([{ message: 'while releasing' }]));
   });
 });
 
@@ -325,5 +326,4 @@ const state = (pool$: Mission): string | undefined =>
   latest(pool$.quorum$).members.find(({ kind }) => kind === 'scheduler')?.state;
 
 /** Waits until an abandoned run has stopped. */
-const stopped = (pool$: Mission): Promise<void> =>
-  vi.waitFor(() => expect(latest(pool$.status$).phase).toBe('stopped'), { timeout: 10_000 });
+const stopped = (pool$: Mission): Promise<void> => waitFor(() => expect(latest(pool$.status$).phase).toBe('stopped'));

@@ -8,6 +8,7 @@ import { lastValueFrom, of, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder, job, numbered, type Task } from '../support/journaled.js';
+import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
 
@@ -210,7 +211,7 @@ describe.each([
       },
     });
     const isStored = async () => (await readJournal(path).summary()).done === 8;
-    await run({ killWhen: () => vi.waitUntil(isStored) });
+    await run({ killWhen: () => waitUntil(isStored) });
     isHanging = false;
     const { ran, results } = await run();
     expect(ran).toEqual([]);
@@ -342,7 +343,7 @@ describe('what the consumer has taken is written down', () => {
       processed++;
       if (task % 500 === 100) {
         const { size } = statSync(path);
-        await vi.waitUntil(() => statSync(path).size > size);
+        await waitUntil(() => statSync(path).size > size);
       }
       return task;
     };
@@ -384,7 +385,7 @@ describe('what the consumer has taken is written down', () => {
       if (task !== 50) continue;
       // The next record of what was taken comes while the loop waits here.
       const { size } = statSync(path);
-      await vi.waitUntil(() => statSync(path).size > size);
+      await waitUntil(() => statSync(path).size > size);
       left = await leftIn(path);
       break;
     }

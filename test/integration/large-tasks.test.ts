@@ -70,7 +70,8 @@ it.each([
 });
 
 it('tasks with a priority may take 64 MiB, beside those that run', async () => {
-  expect(await mostAhead(large(80), { priority: ({ id }) => id })).toBe(65);
+  // On a busy machine, the workers may solve dozens before the queue is full.
+  expect(await mostAhead(large(300), { priority: ({ id }) => id })).toBe(65);
 });
 
 it.each([

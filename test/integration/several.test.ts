@@ -1,8 +1,9 @@
 import { openPool, type SolveOptions, TaskError, workerPool } from 'rearguard';
 import { Subject, take, toArray } from 'rxjs';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/mission.js';
+import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
 
@@ -88,12 +89,12 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
         processResult: () => new Promise((resolve) => gate.subscribe({ complete: () => resolve(undefined) })),
       })
       .subscribe();
-    await vi.waitUntil(() => (log[0] as number) >= 40, 5_000);
+    await waitUntil(() => (log[0] as number) >= 40);
     for (let turns = 0; turns < 200; turns++) await new Promise((resolve) => setImmediate(resolve));
     expect(log[0]).toBeLessThanOrEqual(41);
     expect(log[1]).toBe(0);
     subscription.unsubscribe();
-    await vi.waitUntil(() => log[1] === 1, 5_000);
+    await waitUntil(() => log[1] === 1);
     gate.complete();
     expect(await all(pool.solve([{ way: 'one', value: 'next' }]))).toEqual(['next']);
     expect(log[1]).toBe(1);
@@ -103,7 +104,7 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     pool = open();
     const log = newLog();
     expect(await all(pool.solve([{ way, log }]).pipe(take(1_000)))).toEqual(numbers(1_000));
-    await vi.waitUntil(() => log[1] === 1, 5_000);
+    await waitUntil(() => log[1] === 1);
   });
 
   it.each(['signal', 'terminate', 'timeout'])('is closed by %s', async (by) => {
@@ -112,11 +113,11 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     const controller = new AbortController();
     const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 100 } : { signal: controller.signal };
     const failed = all(pool.solve([{ way, log }], options)).catch((error: Error) => error.name);
-    await vi.waitUntil(() => (log[0] as number) > 100, 5_000);
+    await waitUntil(() => (log[0] as number) > 100);
     if (by === 'signal') controller.abort();
     if (by === 'terminate') await pool.terminate();
     expect(await failed).toBe(by === 'timeout' ? 'TaskTimeoutError' : 'AbortError');
-    await vi.waitUntil(() => log[1] === 1, 5_000);
+    await waitUntil(() => log[1] === 1);
   });
 });
 

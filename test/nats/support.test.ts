@@ -3,12 +3,13 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { findNatsServer, isOlder, LEAST_VERSION, startNatsServer } from '../../scripts/nats-server.mjs';
 import { fixture } from '../support/mission.js';
 import { expectNoChildLeft, natsChild } from '../support/nats/child.js';
 import { natsCluster } from '../support/nats/cluster.js';
 import { natsServer } from '../support/nats/server.js';
+import { waitUntil } from '../support/wait-for.js';
 
 interface Info {
   readonly server_id: string;
@@ -93,7 +94,7 @@ describe('a process of a test', () => {
     const child = natsChild(file);
     await child.message(() => true);
     child.freeze();
-    await vi.waitUntil(() => stateOf(child.pid) === 'T');
+    await waitUntil(() => stateOf(child.pid) === 'T');
     child.send('late');
     child.thaw();
     await child.message((message: { heard?: unknown }) => message.heard === 'late');

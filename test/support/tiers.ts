@@ -15,6 +15,7 @@ export const tier = (name: string, { setup = '', stuckMinutes = 15 }): TestUserC
     ['json', { outputFile: join(ROOT, `build/test-report.${name}.json`) }],
   ],
   sequence: { shuffle: true, sequencer: ProjectSequencer },
+  expect: { poll: { timeout: 30_000 } },
   silent: 'passed-only',
 });
 

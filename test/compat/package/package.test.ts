@@ -171,9 +171,10 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
   test('no entry point defines a global', async () => {
     const { exports } = JSON.parse(readInstalled('package.json')) as { exports: object };
     const all = Object.keys(exports).flatMap((path) => (path.endsWith('.json') ? [] : `rearguard${path.slice(1)}`));
-    expect(await node(...options, 'globals.mjs', how, ...Object.keys(NAMES))).toBe('[]');
+    const program = join(ROOT, 'test/fixtures/globals.mjs');
+    cpSync(program, join(home, `globals-${how}-${options.length}.mjs`));
+    expect(await node(...options, `globals-${how}-${options.length}.mjs`, how, ...Object.keys(NAMES))).toBe('[]');
     // Only the checkout has the optional packages. unplugin is an ES module, which not every process can require.
-    const program = join(ROOT, 'test/compat/package/consumer/globals.mjs');
     const withPeers = all.filter((name) => options.length === 0 || name !== 'rearguard/plugin');
     expect(await node(...options, program, how, ...withPeers)).toBe('[]');
   });

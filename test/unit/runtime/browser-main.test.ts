@@ -3,6 +3,7 @@ import { nextTurn } from '../../../src/runtime/next-turn.js';
 import type { RawThread } from '../../../src/runtime/platform-types.js';
 import type { Notice } from '../../../src/runtime/thread-notices.js';
 import { encodeError } from '../../../src/wire/encode-error.js';
+import { waitUntil } from '../../support/wait-for.js';
 
 const { startThread } = await import('../../../src/runtime/browser/browser-main.js');
 
@@ -45,7 +46,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   await thread.terminate();
-  await vi.waitUntil(() => log.flat().includes('exit'));
+  await waitUntil(() => log.flat().includes('exit'));
   vi.unstubAllGlobals();
 });
 
@@ -73,6 +74,6 @@ it.each([
     await new Promise<void>((resolve) => nextTurn(resolve));
     expect(log).toEqual([]);
   }
-  await vi.waitUntil(() => log.length > 0);
+  await waitUntil(() => log.length > 0);
   expect(log).toEqual(['exit']);
 });

@@ -1,4 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
+import { waitUntil } from '../../support/wait-for.js';
 
 /** The global object of a Web Worker. */
 class FakeSelf extends EventTarget {
@@ -36,7 +37,7 @@ it('closes after what the running task still sends, and says so over the same po
   });
   scope.close();
   wire.post('answer of the task that closes');
-  await vi.waitUntil(() => scope.log.includes('closed'));
+  await waitUntil(() => scope.log.includes('closed'));
   const notice = { rearguard: { type: 'closed', running: [7] } };
   expect(scope.log).toEqual(['ready answers', 'answer of the task that closes', 'last answer', notice, 'closed']);
 });
@@ -49,6 +50,6 @@ it('closes after an error that nobody has caught', () => {
 
 it('uses its own channel if it has no port yet', async () => {
   scope.close();
-  await vi.waitUntil(() => scope.log.includes('closed'));
+  await waitUntil(() => scope.log.includes('closed'));
   expect(scope.log).toEqual([{ own: { rearguard: { type: 'closed', running: undefined } } }, 'closed']);
 });

@@ -2,6 +2,7 @@ import { EventEmitter, on } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromAsyncIterable } from '../../../src/source/from-async-iterable.js';
+import { waitFor } from '../../support/wait-for.js';
 import { controlled } from './controlled-async-iterator.js';
 import { record, reported, unhandled, watchRecordings } from './recording-sink.js';
 import { settled } from './settled.js';
@@ -199,7 +200,7 @@ describe('closing an async iterable', () => {
       }),
     );
     run.close();
-    await vi.waitFor(() => expect(unhandled).toEqual([thrown]));
+    await waitFor(() => expect(unhandled).toEqual([thrown]));
   });
 
   it('runs the finally of an async generator', async () => {
@@ -213,7 +214,7 @@ describe('closing an async iterable', () => {
     }
     const run = record(fromAsyncIterable(tasks()), { next: (_, self) => self.close() });
     run.request(3);
-    await vi.waitFor(() => expect(released).toHaveBeenCalledTimes(1));
+    await waitFor(() => expect(released).toHaveBeenCalledTimes(1));
     expect(run.values).toEqual([1]);
   });
 

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromIterable } from '../../../src/source/from-iterable.js';
+import { waitFor } from '../../support/wait-for.js';
 import { ManualEnv } from './manual-event-loop.js';
 import { type Recording, record, unhandled, watchRecordings } from './recording-sink.js';
 
@@ -217,7 +218,7 @@ describe('closing an iterable', () => {
     held.run = record(fromIterable(closing()));
     held.run.request(1);
     expect(held.run.ending).toBeUndefined();
-    if (way === 'throws') await vi.waitFor(() => expect(unhandled).toEqual([thrown]));
+    if (way === 'throws') await waitFor(() => expect(unhandled).toEqual([thrown]));
   });
 
   it('never throws: what return() throws is reported as unhandled', async () => {
@@ -233,7 +234,7 @@ describe('closing an iterable', () => {
     const run = record(fromIterable(broken()));
     run.request(1);
     run.close();
-    await vi.waitFor(() => expect(unhandled).toEqual([thrown]));
+    await waitFor(() => expect(unhandled).toEqual([thrown]));
     expect(run.ending).toBeUndefined();
   });
 });
@@ -386,7 +387,7 @@ describe('the real event loop', () => {
     run.close();
     const other = record(fromIterable(busy()), { next: (_, self) => self.values.length === 3 && self.close() });
     other.request(10);
-    await vi.waitFor(() => expect(other.values.length).toBe(3));
+    await waitFor(() => expect(other.values.length).toBe(3));
     expect(run.values).toEqual([1]);
   });
 });

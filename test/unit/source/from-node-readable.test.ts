@@ -1,8 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { PassThrough, Readable } from 'node:stream';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromNodeReadable, type NodeReadable } from '../../../src/source/from-node-readable.js';
+import { waitFor } from '../../support/wait-for.js';
 import { record, reported, unhandled, watchRecordings } from './recording-sink.js';
 
 watchRecordings();
@@ -31,7 +32,7 @@ describe('fromNodeReadable', () => {
     });
     const run = record(fromNodeReadable(endless));
     run.request(3);
-    await vi.waitFor(() => expect(run.values).toEqual([0, 1, 2]));
+    await waitFor(() => expect(run.values).toEqual([0, 1, 2]));
     expect(made).toBeLessThan(8);
     run.close();
   });
@@ -68,7 +69,7 @@ describe('fromNodeReadable', () => {
     const run = record(fromNodeReadable(stream));
     run.request(5);
     stream.push('a');
-    await vi.waitFor(() => expect(run.values).toEqual(['a']));
+    await waitFor(() => expect(run.values).toEqual(['a']));
     stream.destroy(how === 'an error' ? error : undefined);
     await run.over;
     if (how === 'an error') expect(run.error).toBe(error);
@@ -107,7 +108,7 @@ describe('closing a Node stream', () => {
     const run = record(fromNodeReadable(stream));
     run.request(3);
     stream.write('a');
-    await vi.waitFor(() => expect(run.values).toEqual(['a']));
+    await waitFor(() => expect(run.values).toEqual(['a']));
     run.close();
     expect(stream.destroyed).toBe(true);
     await closed(stream);

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Overflow } from '../../../src/contract/source.js';
 import { OverflowError } from '../../../src/errors/error-classes.js';
 import { fromObservable } from '../../../src/source/from-observable.js';
+import { waitFor } from '../../support/wait-for.js';
 import { type Recording, record, unhandled, watchRecordings } from './recording-sink.js';
 
 watchRecordings();
@@ -162,7 +163,7 @@ describe('closing an Observable', () => {
       ),
     );
     run.close();
-    await vi.waitFor(() => expect(unhandled).toMatchObject([{ errors: [thrown] }]));
+    await waitFor(() => expect(unhandled).toMatchObject([{ errors: [thrown] }]));
   });
 });
 

@@ -2,6 +2,7 @@ import { ReadableStream } from 'node:stream/web';
 import { describe, expect, it, vi } from 'vitest';
 import { SourceError } from '../../../src/errors/error-classes.js';
 import { fromReadableStream } from '../../../src/source/from-readable-stream.js';
+import { waitFor } from '../../support/wait-for.js';
 import { record, unhandled, watchRecordings } from './recording-sink.js';
 
 watchRecordings();
@@ -29,7 +30,7 @@ describe('fromReadableStream', () => {
     const run = record(fromReadableStream<unknown>(stream));
     expect(facts.pulled).toBe(0);
     run.request(3);
-    await vi.waitFor(() => expect(run.values).toEqual([0, 1, 2]));
+    await waitFor(() => expect(run.values).toEqual([0, 1, 2]));
     expect(facts.pulled).toBe(3);
     run.close();
   });
@@ -102,10 +103,10 @@ describe('closing a web stream', () => {
     const { stream, facts } = counting();
     const run = record(fromReadableStream<unknown>(stream));
     run.request(1);
-    await vi.waitFor(() => expect(run.values).toEqual([0]));
+    await waitFor(() => expect(run.values).toEqual([0]));
     run.close();
     run.close();
-    await vi.waitFor(() => expect(stream.locked).toBe(false));
+    await waitFor(() => expect(stream.locked).toBe(false));
     expect(facts.cancelled).toBe(1);
   });
 
@@ -116,7 +117,7 @@ describe('closing a web stream', () => {
     run.request(1);
     run.close();
     expect(cancelled).toHaveBeenCalledTimes(1);
-    await vi.waitFor(() => expect(stream.locked).toBe(false));
+    await waitFor(() => expect(stream.locked).toBe(false));
   });
 
   it('does not cancel one that has ended', async () => {
@@ -136,7 +137,7 @@ describe('closing a web stream', () => {
       },
     });
     record(fromReadableStream<unknown>(stream)).close();
-    await vi.waitFor(() => expect(unhandled).toEqual([thrown]));
+    await waitFor(() => expect(unhandled).toEqual([thrown]));
     expect(stream.locked).toBe(false);
   });
 });

@@ -3,8 +3,9 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler } from 'rearguard/worker';
 import { lastValueFrom, take, timer, toArray } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { latest } from '../../support/mission.js';
+import { waitFor } from '../../support/wait-for.js';
 
 const double = inlineWorker((n: number) => n * 2);
 
@@ -44,12 +45,12 @@ describe('what exposeScheduler returned, given to fromThread', () => {
       stopTimeout: 10,
     });
     const subscription = pool$.subscribe();
-    await vi.waitFor(() =>
+    await waitFor(() =>
       expect(latest(pool$.quorum$).members.find(({ kind }) => kind === 'scheduler')?.state).toBe('idle'),
     );
     expect(facts).toEqual({ asked: 6, returned: 0 });
     subscription.unsubscribe();
-    await vi.waitFor(() => expect(latest(pool$.status$).phase).toBe('stopped'));
+    await waitFor(() => expect(latest(pool$.status$).phase).toBe('stopped'));
     expect(facts).toEqual({ asked: 6, returned: 1 });
   });
 

@@ -5,6 +5,7 @@ import { fromThread } from '../../../src/source/from-thread.js';
 import { sourceOf } from '../../../src/source/open-scheduler.js';
 import { exposeScheduler } from '../../../src/worker/expose/expose-scheduler.js';
 import { exposeSolver } from '../../../src/worker/expose/expose-solver.js';
+import { waitFor } from '../../support/wait-for.js';
 import { FakeThread } from './fake-scheduler-thread.js';
 import { record, unhandled, watchRecordings } from './recording-sink.js';
 
@@ -135,7 +136,7 @@ describe('closing a scheduler in a thread', () => {
     const { thread, run } = opened();
     run.close();
     thread.says('released', new Error('while releasing'));
-    await vi.waitFor(() => expect(unhandled).toMatchObject([{ message: 'while releasing' }]));
+    await waitFor(() => expect(unhandled).toMatchObject([{ message: 'while releasing' }]));
   });
 });
 
