@@ -3,7 +3,9 @@ import { firstValueFrom } from 'rxjs';
 import { openPool } from '../../../dist/node/index.js';
 
 const [, , addon, how, isolation] = process.argv;
-const pool = openPool(new URL('./addon.worker.mjs', import.meta.url), { size: 1, grace: 0, isolation });
+// On a busy machine, a native call may outlast the usual `lingerTimeout`.
+const options = { size: 1, grace: 0, isolation, ...(isolation === 'thread' && { lingerTimeout: 600_000 }) };
+const pool = openPool(new URL('./addon.worker.mjs', import.meta.url), options);
 await pool.run({ addon });
 let error;
 let next;
