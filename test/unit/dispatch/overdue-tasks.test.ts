@@ -66,3 +66,23 @@ test('the reviews end when a worker gives nothing back', () => {
 test('a batch size that was asked for is not reviewed', () => {
   expect(holding(4, { batch: 4 }).state.wakeAt).toBeUndefined();
 });
+
+test('the only worker gets no later task before those that are asked back have come', () => {
+  const planning = holding(4);
+  expect([review(planning), review(planning)]).toEqual([[], [3]]);
+  // These answers were already under way.
+  const answer = {
+    values: [0, 1, 2],
+    failures: undefined,
+    children: undefined,
+    ranMs: 0.003,
+    times: undefined,
+  };
+  planning.apply(
+    { type: 'answered', worker: 1, leases: 1, ...answer, at: 41 },
+    { type: 'pulled', feed: 1, values: [...Array(100).keys()], at: 41 },
+  );
+  expect(planning.worker(1).unanswered).toBe(1);
+  planning.apply({ type: 'taken-back', worker: 1, leases: [4], at: 42 });
+  expect(planning.worker(1).unanswered).toBeGreaterThan(0);
+});

@@ -37,7 +37,9 @@ function countWorker(state: PlanState, worker: WorkerLedger): void {
   const exists = state.workers.get(id) === worker;
   const unanswered = exists ? worker.unanswered : 0;
   const abandoned = exists ? worker.abandoned.size : 0;
-  const canTakeTasks = exists && accepting && !runsSuspect && !worker.isBlocked;
+  // With one worker, tasks start in their order. New ones would overtake those that are on their way back.
+  const keepsOrder = worker.pendingRevocations > 0 && state.workers.size === 1;
+  const canTakeTasks = exists && accepting && !runsSuspect && !worker.isBlocked && !keepsOrder;
   if (exists && worker.pendingRevocations > 0) revokingWorkers.add(id);
   else if (revokingWorkers.size > 0) revokingWorkers.delete(id);
   if (unanswered > state.concurrency && !isTerminating) overloadedWorkers.set(id, -unanswered);
