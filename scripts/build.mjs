@@ -136,7 +136,8 @@ const PACKAGE = [
       entryFileNames: '[name].cjs',
       chunkFileNames: 'chunks/[name].cjs',
       // The plugin drops this line of the source. Without it, a user needs a setting.
-      postBanner: ({ moduleIds }) => (moduleIds.some((id) => /api[\\/]pool\.d\.ts$/.test(id)) ? DISPOSABLE : ''),
+      postBanner: ({ moduleIds }) =>
+        moduleIds.some((id) => /(api[\\/]pool|show-progress)\.d\.ts$/.test(id)) ? DISPOSABLE : '',
     },
   },
 ];

@@ -78,7 +78,9 @@ const primes = async (port: number | undefined): Promise<Record<string, number>>
 /** Also waits for the processes that it has started. */
 async function stop(server: Running): Promise<void> {
   server.signal('SIGTERM');
-  await server.ended;
+  // The dev server of Nuxt sometimes closes its port and then stays.
+  const force = setTimeout(() => server.signal('SIGKILL'), 10_000);
+  await server.ended.finally(() => clearTimeout(force));
 }
 
 function edit(file: string, before: string, after: string): void {
