@@ -38,7 +38,7 @@ function countWorker(state: PlanState, worker: WorkerLedger): void {
   const unanswered = exists ? worker.unanswered : 0;
   const abandoned = exists ? worker.abandoned.size : 0;
   // With one worker, tasks start in their order. New ones would overtake those that are on their way back.
-  const keepsOrder = worker.pendingRevocations > 0 && state.workers.size === 1;
+  const keepsOrder = worker.pendingRevocations > 0 && state.workers.size === 1 && unanswered >= state.concurrency;
   const canTakeTasks = exists && accepting && !runsSuspect && !worker.isBlocked && !keepsOrder;
   if (exists && worker.pendingRevocations > 0) revokingWorkers.add(id);
   else if (revokingWorkers.size > 0) revokingWorkers.delete(id);
