@@ -83,6 +83,6 @@ test('the only worker gets no later task before those that are asked back have c
     { type: 'pulled', feed: 1, values: [...Array(100).keys()], at: 41 },
   );
   expect(planning.worker(1).unanswered).toBe(1);
-  planning.apply({ type: 'taken-back', worker: 1, leases: [4], at: 42 });
+  planning.apply({ type: 'taken-back', worker: 1, leases: [4] });
   expect(planning.worker(1).unanswered).toBeGreaterThan(0);
 });
