@@ -1,4 +1,4 @@
-// Installs what the projects of `npm run test:compat` need, about 4 GB for all. That command calls this, too.
+// Installs what the projects of `npm run test:compat` need, about 3.5 GB for all. That command calls this, too.
 //   node test/compat/install.mjs [PROJECT…]
 // To change a version: edit the package.json, then in its folder `npm install --package-lock-only` and scripts/complete-lock.mjs.
 import { execFile, spawnSync } from 'node:child_process';
