@@ -26,10 +26,10 @@ const ROOMS = {
     knows: ['source', 'results', 'dispatch', 'crew', 'link', 'quorum'],
   },
   compose: {
-    uses: ['source', 'queue', 'dispatch', 'results', 'crew', 'link', 'quorum', 'pool', 'options', 'runtime'],
+    uses: ['source', 'queue', 'dispatch', 'results', 'crew', 'link', 'quorum', 'pool', 'options', 'runtime', 'interop'],
     knows: [],
   },
-  api: { uses: ['compose', 'pool', 'options', 'runtime', 'interop', 'errors'], knows: [] },
+  api: { uses: ['compose', 'pool', 'source', 'options', 'runtime', 'interop', 'errors'], knows: [] },
   testing: { uses: ['collections', 'errors', 'link', 'options', 'runtime', 'worker'], knows: [] },
   terminal: { uses: ['options'], knows: [] },
   report: { uses: ['errors', 'collections', 'runtime'], knows: [] },

@@ -6,13 +6,16 @@
  */
 
 export { type DrainOnSignalsOptions, drainOnSignals } from './api/drain-on-signals.js';
+export { type MapAsyncContext, type MapAsyncOptions, mapAsync } from './api/map-async.js';
 export type { NamedPool, NamedSolveOptions } from './api/named-pool.js';
 export { openPool } from './api/open-pool.js';
 export type { HasCrew, Pool, ProfileOptions, TaskOptions } from './api/pool.js';
+export { type PullFromOptions, pullFrom } from './api/pull-from.js';
 export { sharedPool } from './api/shared-pool.js';
 export { solveWith } from './api/solve-with.js';
 export { workerPool } from './api/worker-pool.js';
 export type { WorkerPool } from './api/worker-pool-observable.js';
+export type { PausableObservable } from './compose/pausable-observable.js';
 export type { BatchContext, BatchSolverModule, SolveBatch, WindowOptions } from './contract/batch-solver.js';
 export type { Journal } from './contract/journal.js';
 export type { LogLine } from './contract/log-line.js';

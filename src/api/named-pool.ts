@@ -1,4 +1,4 @@
-import type { Observable } from 'rxjs';
+import type { PausableObservable } from '../compose/pausable-observable.js';
 import type { SolverResult, SolverTask, WithSolver } from '../contract/named-solvers.js';
 import type { Outcome } from '../contract/outcome.js';
 import type { SolveOptions } from '../contract/pool-options.js';
@@ -38,12 +38,12 @@ export interface NamedPool<S>
   solve<N extends keyof S, P = SolverResult<S[N]>>(
     scheduler: Scheduler<SolverTask<S[N]>>,
     options: NamedSolveOptions<S, N, P>,
-  ): Observable<NoInfer<P>>;
+  ): PausableObservable<NoInfer<P>>;
   /** Like `Pool.outcomes`, with the solver `options.solver`. */
   outcomes<N extends keyof S>(
     scheduler: Scheduler<SolverTask<S[N]>>,
     options: NamedSolveOptions<S, N>,
-  ): Observable<Outcome<SolverTask<S[N]>, SolverResult<S[N]>>>;
+  ): PausableObservable<Outcome<SolverTask<S[N]>, SolverResult<S[N]>>>;
   /** Like `Pool.iterate`, with the solver `options.solver`. */
   iterate<N extends keyof S, P = SolverResult<S[N]>>(
     scheduler: Scheduler<SolverTask<S[N]>>,

@@ -3,6 +3,7 @@
 import { lastValueFrom, type Observable, toArray } from 'rxjs';
 import { captureContext } from '#platform';
 import { callMarks } from '../compose/call-marks.js';
+import type { PausableObservable } from '../compose/pausable-observable.js';
 import type { Streams } from '../compose/result-streams.js';
 import type { LogLine } from '../contract/log-line.js';
 import type { Outcome } from '../contract/outcome.js';
@@ -287,7 +288,7 @@ export class Pool<T, R> implements AsyncDisposable {
    *
    * **Backpressure** At most `queueCapacity + size × concurrency` tasks of the scheduler are pulled and unsettled at
    * any time. Streams that run at the same time get equal shares of the workers' time, as long as each has enough tasks
-   * waiting.
+   * waiting. A later stage of the pipe that is full pauses the results, and so the scheduler.
    *
    * **Cancellation** Unsubscribing, or aborting `options.signal`, closes the scheduler, drops waiting tasks and aborts
    * running ones. The pool stays open.
@@ -303,7 +304,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../docs/snippets/guides/divisors.ts}
    */
-  solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Observable<NoInfer<P>> {
+  solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): PausableObservable<NoInfer<P>> {
     return this.streams.values(this.core, scheduler, options);
   }
 
@@ -323,7 +324,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../docs/snippets/guides/outcomes.ts}
    */
-  outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): Observable<Outcome<T, R>> {
+  outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): PausableObservable<Outcome<T, R>> {
     return this.streams.outcomes(this.core, scheduler, options);
   }
 

@@ -41,8 +41,9 @@ export function solveWith<
  * With an open pool, the tasks share its crew. With a worker, each subscription starts a crew of its own, which stops
  * before the result completes or errors.
  *
- * **Backpressure** An Observable cannot be asked to wait. The `overflow` policy applies to tasks that it emits before
- * they are requested.
+ * **Backpressure** When its queue is full, it pauses the stages before it, across ordinary operators: `pullFrom`,
+ * `mapAsync` and other pools. Later stages can pause it in turn. The `overflow` policy applies to a source that cannot be
+ * paused, such as `from(array)`: by default it may be 256 MiB ahead.
  *
  * **Cancellation** Unsubscribing unsubscribes from the source and aborts its tasks. An open pool stays open.
  *

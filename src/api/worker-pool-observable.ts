@@ -1,4 +1,5 @@
-import { Observable } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { PausableObservable } from '../compose/pausable-observable.js';
 import type { LogLine } from '../contract/log-line.js';
 import type { Observer } from '../contract/pool-observer.js';
 import type { PoolStatus } from '../contract/pool-status.js';
@@ -10,7 +11,7 @@ import type { SharedMissionRun } from '../pool/share-run-among-subscribers.js';
  *
  * @typeParam R - what is emitted.
  */
-export class WorkerPool<R> extends Observable<R> {
+export class WorkerPool<R> extends PausableObservable<R> {
   /**
    * Emits the current status on subscription, then a new one while it changes: at most ten per second, and at once when
    * the phase changes. Never completes. Subscribing does not start a run.

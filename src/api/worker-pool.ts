@@ -45,8 +45,9 @@ export function workerPool<
  * ```
  *
  * **Backpressure** At most `queueCapacity + size × concurrency` tasks of the scheduler are pulled and unsettled at any
- * time. An Observable cannot be asked to wait: its `overflow` policy applies instead. Results that wait for
- * `processResult` count against `resultCapacity`, so a slow `processResult` slows down the workers.
+ * time. An Observable is paused if it comes from this package; otherwise its `overflow` policy applies. Results that wait
+ * for a later stage of the pipe or for `processResult` count against `resultCapacity` and `resultBytes`, so a slow
+ * consumer slows down the workers.
  *
  * **Cancellation** When the last subscriber unsubscribes, or `signal` is aborted, the scheduler is closed, waiting
  * tasks are dropped and running ones are aborted. The workers run `teardown` and stop, by force after `stopTimeout`.

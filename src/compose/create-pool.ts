@@ -67,7 +67,7 @@ export function assemblePool(
   return new PoolEngine({ ...config, remote, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
     const membership = new PoolMembership();
     const crew = crewOf(core);
-    const dispatcher = new Dispatcher({
+    const dispatcher: Dispatcher = new Dispatcher({
       ...options,
       afterTasks: recycle.afterTasks,
       canSeeRunning: typeof SharedArrayBuffer !== 'undefined',
@@ -82,6 +82,9 @@ export function assemblePool(
       running: (worker) => crew.running?.(worker),
       terminateWorker: (worker, what) => crew.terminateWorker?.(worker, what),
       setWantedWorkers: (workers) => crew.setWantedWorkers?.(workers),
+      setHeldWorkers: (count, isStarving) =>
+        crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
+      warn,
       changed: () => core.changed(),
     });
     open?.logs?.connect(core.logs$, watch);

@@ -1,8 +1,8 @@
-import { Observable } from 'rxjs';
 import { captureContext } from '#platform';
 import type { Outcome } from '../contract/outcome.js';
 import type { SolveOptions } from '../contract/pool-options.js';
 import type { Scheduler } from '../contract/scheduler.js';
+import { Outlet } from '../interop/pause.js';
 import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } from '../options/check-options.js';
 import { mapOptions } from '../options/routing-option-rules.js';
 import { type CrewLimits, fitToWindows } from '../options/window-option-rules.js';
@@ -10,6 +10,7 @@ import type { FeedRequest, PoolCore } from '../pool/pool-types.js';
 import { type BeginIteration, ResultIterator } from '../pool/result-iterator.js';
 import { createTransformStream } from '../pool/transform-stream.js';
 import { type Destination, streamFrom, streamOf, writtenStream } from './feed-request.js';
+import { PausableObservable } from './pausable-observable.js';
 
 /** Creates streams of results on a pool. All options are checked before a method returns. */
 export interface Streams<T, R> {
@@ -17,10 +18,18 @@ export interface Streams<T, R> {
     core: PoolCore,
     scheduler: Scheduler<T>,
     options: SolveOptions<T, R, P> | undefined,
-  ): Observable<NoInfer<P>>;
-  outcomes(core: PoolCore, scheduler: Scheduler<T>, options: SolveOptions<T, R> | undefined): Observable<Outcome<T, R>>;
+  ): PausableObservable<NoInfer<P>>;
+  outcomes(
+    core: PoolCore,
+    scheduler: Scheduler<T>,
+    options: SolveOptions<T, R> | undefined,
+  ): PausableObservable<Outcome<T, R>>;
   /** The values behind `pool.map`. */
-  inOrder<P>(core: PoolCore, scheduler: Scheduler<T>, options: SolveOptions<T, R, P> | undefined): Observable<P>;
+  inOrder<P>(
+    core: PoolCore,
+    scheduler: Scheduler<T>,
+    options: SolveOptions<T, R, P> | undefined,
+  ): PausableObservable<P>;
   iteration<P>(core: PoolCore, scheduler: Scheduler<T>, options: SolveOptions<T, R, P> | undefined): ResultIterator<P>;
   transform<P>(core: PoolCore, options: SolveOptions<T, R, P> | undefined): TransformStream<T, NoInfer<P>>;
 }
@@ -45,16 +54,25 @@ export function streams<T, R>(pool: CrewLimits): Streams<T, R> {
 
 type Request = (to: Destination) => FeedRequest;
 
-function stream<V>(core: PoolCore, wanted: 'values' | 'outcomes', request: Request): Observable<V> {
-  return new Observable((subscriber) => {
+function stream<V>(core: PoolCore, wanted: 'values' | 'outcomes', request: Request): PausableObservable<V> {
+  return new PausableObservable((subscriber) => {
     const refused = core.refusal();
     if (refused) return subscriber.error(refused.error);
     const inContext = captureContext();
     let isOver = false;
+    const outlet = new Outlet();
+    outlet.connect(subscriber);
+    const consumer = {
+      get closed() {
+        return subscriber.closed;
+      },
+      next: (value: unknown) => subscriber.next(value as V),
+      outlet,
+    };
     const handle = core.feed(
       request({
         wanted,
-        consumer: subscriber as never,
+        consumer,
         inContext,
         isMission: false,
         ended: (ending) => {

@@ -142,6 +142,15 @@ export interface PoolOptions<T = unknown> {
    */
   readonly size?: number | { readonly min: number; readonly max: number } | undefined;
   /**
+   * Maximum number of workers that are started beyond `size`, a whole number from 0.
+   *
+   * A task with several results keeps its worker while it waits for its consumer, such as a paused download. If other
+   * tasks find no worker then, a spare one is started for each worker that is held, as in Java's `ForkJoinPool`. It runs
+   * `setup` like any other, and leaves within twice `idleTimeout` after the wait. If all workers are held and no more may
+   * be started, a process warning names the streams that hold them. Default 16.
+   */
+  readonly spareWorkers?: number | undefined;
+  /**
    * Maximum number of tasks that one worker runs at the same time, a whole number from 1. Values above 1 help only
    * solvers that wait for I/O. Default 1.
    */
@@ -165,11 +174,11 @@ export interface PoolOptions<T = unknown> {
    * With `window`, this means whole windows.
    *
    * Sizes are estimated from samples, so this is no exact bound. Buffers and views count with their own bytes, texts with their
-   * length, and shared memory and blobs do not count. Results, child tasks and `run()` calls are not limited.
+   * length, and shared memory and blobs do not count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
    *
    * The default adapts. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
-   * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB. Observables
-   * and `fromDemand` are limited only if you set this option.
+   * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB, and so may
+   * those of an Observable. `fromDemand` is limited only if you set this option.
    */
   readonly queueBytes?: number | undefined;
   /**
@@ -412,10 +421,18 @@ export interface SolveOptions<T, R, P = R> {
   priority?(task: T): number;
   /**
    * Maximum number of tasks in flight plus results that the consumer has not taken yet, a whole number from 1. At the
-   * limit, no more tasks are handed to workers. Results wait for `processResult`, for the reader of `iterate()` or
-   * `transform()`, or for their turn with `ordered`. Default 1,024.
+   * limit, no more tasks are handed to workers. Results wait for a later stage of the pipe, for `processResult`, for
+   * the reader of `iterate()` or `transform()`, or for their turn with `ordered`. Default 1,024.
    */
   readonly resultCapacity?: number | undefined;
+  /**
+   * Number of bytes that waiting results may take, those of generators included: a whole number from 1, or `Infinity`.
+   * At the limit no task starts, and generators wait. `resultCapacity` applies as well.
+   *
+   * Sizes are estimated as for `queueBytes`, once results have arrived, so this is no exact bound. Results that are under
+   * way come on top: about half the limit, and at least two for each task that can run. Default 64 MiB; no limit for `map()`.
+   */
+  readonly resultBytes?: number | undefined;
   /**
    * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
    * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes and hosts get copies. A task that
@@ -424,8 +441,7 @@ export interface SolveOptions<T, R, P = R> {
    */
   transferTask?(task: T): TransferList;
   /**
-   * What to do when an Observable scheduler emits more tasks than were requested. Default
-   * `{ strategy: 'error', limit: 65536 }`.
+   * What to do when an Observable that cannot be paused is too far ahead. Default: an `OverflowError` at 256 MiB.
    *
    * ```marbles
    * overflow: 'drop-oldest', limit 1

@@ -1,4 +1,5 @@
 import type { FailedAttempt } from './outcome.js';
+import type { Pausable } from './pause.js';
 import type { MemberState } from './quorum.js';
 
 /** Tasks whose outcome is known from an earlier run: either any number with one result each, or one task. */
@@ -49,6 +50,10 @@ export interface Source {
    * this, tasks that were already pulled reach the sink before this returns. Nothing reaches the sink afterwards.
    */
   close(): void;
+  /** The values are pushed, so they exist whether they are requested or not. */
+  readonly isPushed?: boolean | undefined;
+  /** Each request costs a query, so the source should be asked seldom, and for many tasks. */
+  readonly isPaged?: boolean | undefined;
   /** Number of values that a push source has dropped because of its overflow policy. */
   readonly dropped: number;
   /**
@@ -73,8 +78,17 @@ export interface EventLoop {
   yieldToLoop(resume: () => void): () => void;
 }
 
+/** The stage of a pipe that a source feeds. */
+export interface Stage {
+  /** Undefined if its results are not emitted by an Observable. */
+  readonly outlet: Pausable | undefined;
+  /** Ends the stage at once with an error. */
+  cancel(reason: unknown): void;
+}
+
 /** What a pool tells the schedulers that it opens: time limits in ms, how tasks are cloned, and its clock. */
 export interface SourceStartOptions {
+  readonly stage?: Stage | undefined;
   /** Times the pulls from an iterable. Default: the real one. */
   readonly eventLoop?: EventLoop | undefined;
   /** Whether tasks that cloning would silently change are refused, if tasks are cloned at all. Default false. */
@@ -89,20 +103,31 @@ export interface SourceStartOptions {
  * Starts a scheduler. It must not pull its first value before `request` is called. Push sources subscribe at once, so
  * that they miss no hot values. `from` is what a scheduler function is called with. Default 0.
  */
-export type OpenSource<T> = (sink: SourceSink<T>, patience?: SourceStartOptions, from?: number) => Source;
+export type OpenSource<T> = (sink: SourceSink<T>, patience?: Partial<SourceStartOptions>, from?: number) => Source;
 
-/** What to do when a push scheduler sends more tasks than were requested. */
+/**
+ * What to do with a source that cannot be paused, such as a Subject or `from(array)`, once it is too far ahead. The
+ * Observables of this package are paused before that.
+ */
 export interface Overflow {
   /**
-   * - `error`: end the stream with an `OverflowError`. Tasks accepted before are still solved and their results
-   *   delivered.
+   * - `error`: end the stream with an `OverflowError`.
    * - `drop-newest`: drop the new task.
    * - `drop-oldest`: drop the task that has waited longest.
    * - `buffer`: keep all tasks, without a limit.
    *
-   * Dropped tasks are counted in `status$`.
+   * Dropped tasks are counted in `status$`. Default `error`.
    */
-  readonly strategy: 'error' | 'drop-newest' | 'drop-oldest' | 'buffer';
-  /** Maximum number of tasks that wait to be requested, from 0. Not used by `buffer`. Default 65,536. */
+  readonly strategy?: 'error' | 'drop-newest' | 'drop-oldest' | 'buffer' | undefined;
+  /**
+   * Maximum size of the tasks that wait to be requested: a whole number of bytes from 1, or `Infinity`. Sizes are
+   * estimated as for `queueBytes`, and each task counts 32 bytes more. The error comes at once, and cancels the tasks
+   * that were accepted. Default 256 MiB, which is over six million numbers.
+   */
+  readonly bytes?: number | undefined;
+  /**
+   * Maximum number of tasks that wait to be requested, a whole number from 0. The error comes after the results of the
+   * tasks that were accepted. Default: no limit.
+   */
   readonly limit?: number | undefined;
 }

@@ -27,6 +27,8 @@ const COLLECT_MS = 10;
 /** Configuration of a crew. */
 export interface CrewConfig {
   readonly size: CrewSize;
+  /** Maximum number of workers beyond `size.max`. Default 0. */
+  readonly spareWorkers?: number | undefined;
   /** Number of tasks that one worker runs at a time. */
   readonly concurrency: number;
   /** Milliseconds that a worker may be idle before it is stopped, if it is not needed. */
@@ -95,7 +97,7 @@ export class Crew {
     const timer = timersOf(config.clock);
     const { background = timer, fair = (same) => same } = config;
     this.slotManager = new SlotManager(
-      { size, concurrency, recycle, timer, background },
+      { size, concurrency, recycle, timer, background, idleTimeout, spareWorkers: config.spareWorkers ?? 0 },
       {
         open: (slot, as) => this.open(slot, as),
         retire: (worker) => this.lifecycle.retire(worker),
@@ -178,6 +180,14 @@ export class Crew {
   /** Sets how many workers the current tasks could use. Missing workers are started, up to `max`. */
   setWantedWorkers(count: number): void {
     this.slotManager.setWantedWorkers(count);
+  }
+
+  /**
+   * Sets how many workers wait for a consumer. If other tasks find no worker, as many may be started beyond `max`.
+   * Returns true if all are held and no other is on its way.
+   */
+  setHeldWorkers(count: number, isStarving: boolean): boolean {
+    return this.slotManager.setHeldWorkers(count, isStarving);
   }
 
   /**

@@ -4,7 +4,7 @@ import type { RunningLease } from '../wire/shared-lease-state.js';
 import { type CrewSize, growth, surplus, targetSize } from './crew-size.js';
 import { hasRunAllTasks, recycleRetryDelay, shouldRecycle } from './recycle-policy.js';
 import { isOwnFault, replacement } from './restart-policy.js';
-import type { StartTimer } from './timers.js';
+import type { CancelTimer, StartTimer } from './timers.js';
 import {
   cancelSlotTimers,
   countSlots,
@@ -16,6 +16,9 @@ import {
 
 export interface SlotManagerConfig {
   readonly size: CrewSize;
+  readonly spareWorkers: number;
+  /** Milliseconds between two looks for spare workers that are no longer needed. */
+  readonly idleTimeout: number;
   /** Number of tasks that one worker runs at a time. */
   readonly concurrency: number;
   readonly recycle: Recycle;
@@ -42,7 +45,13 @@ export interface SlotActions {
  */
 export class SlotManager {
   private readonly slots = new Set<WorkerSlot>();
+  /** The configured size, with the spare workers that are allowed now. */
+  private size: CrewSize;
+  private wanted = 0;
   private target: number;
+  /** Number of workers that wait for a consumer: now, and at most since the last review of the spare ones. */
+  private readonly held = { now: 0, peak: 0 };
+  private spareTimer: CancelTimer | undefined;
   private closed = false;
   private readonly config: SlotManagerConfig;
   private readonly actions: SlotActions;
@@ -50,6 +59,7 @@ export class SlotManager {
   constructor(config: SlotManagerConfig, actions: SlotActions) {
     this.config = config;
     this.actions = actions;
+    this.size = config.size;
     this.target = config.size.min;
   }
 
@@ -67,15 +77,28 @@ export class SlotManager {
 
   /** Sets how many workers the current tasks could use. */
   setWantedWorkers(count: number): void {
-    const target = targetSize(this.config.size, count);
+    this.wanted = count;
+    const target = targetSize(this.size, count);
     if (target === this.target) return;
     this.target = target;
     this.adjust();
   }
 
+  /** See `Crew.setHeldWorkers`. */
+  setHeldWorkers(count: number, isStarving: boolean): boolean {
+    const { held, config } = this;
+    held.now = count;
+    held.peak = Math.max(held.peak, count);
+    const spares = Math.min(count, config.spareWorkers);
+    if (isStarving && config.size.max + spares > this.size.max) this.allowSpares(spares);
+    let workers = 0;
+    for (const { givenUp, predecessor } of this.slots) workers += Number(!givenUp) + Number(predecessor !== undefined);
+    return count >= workers;
+  }
+
   /** Starts missing workers, and retires workers that have been idle too long and are not needed. */
   adjust(): void {
-    while (!this.closed && growth(this.config.size, this.target, countSlots(this.slots)) > 0) {
+    while (!this.closed && growth(this.size, this.target, countSlots(this.slots)) > 0) {
       const slot = emptySlot();
       this.slots.add(slot);
       this.actions.open(slot, 'worker');
@@ -86,6 +109,7 @@ export class SlotManager {
   /** From now on, no worker is started, replaced or retired. */
   close(): void {
     this.closed = true;
+    this.spareTimer?.();
     for (const slot of this.slots) cancelSlotTimers(slot);
   }
 
@@ -163,6 +187,23 @@ export class SlotManager {
       return this.refillLostSlot(slot, worker.retired && (slot.failures === 0 || worker.inHand === 0));
     }
     return true;
+  }
+
+  /** Lets the crew have so many workers beyond `max`, and retires the least busy of those that are too many. */
+  private allowSpares(count: number): void {
+    const { size, background, idleTimeout } = this.config;
+    if (this.closed) return;
+    this.size = { min: size.min, max: size.max + count };
+    const steady = [...this.slots].flatMap(({ worker }) => (worker && isSteady(worker) ? [worker] : []));
+    const excess = Math.max(0, countSlots(this.slots).filled - this.size.max);
+    this.target = targetSize(this.size, this.wanted);
+    this.spareTimer?.();
+    this.held.peak = this.held.now;
+    const review = (): void => this.allowSpares(Math.min(count, this.held.peak));
+    this.spareTimer = count + excess > 0 ? background(review, idleTimeout) : undefined;
+    steady.sort((a, b) => a.inHand - b.inHand || b.id - a.id);
+    for (const worker of steady.slice(0, excess)) this.actions.retire(worker);
+    this.adjust();
   }
 
   private get surplus(): number {

@@ -8,6 +8,7 @@ import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../wire/worker-fr
 import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
+import { HeldWorkers } from './held-workers.js';
 import type { Command, PlanEvent } from './plan/model/events-and-commands.js';
 import { leasesByTag, taskOf } from './plan/model/leases.js';
 import { isLimitedByBytes } from './plan/model/look-ahead.js';
@@ -25,6 +26,9 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   revokeUnstarted(worker: WorkerId, count: number): LeaseId[] | undefined;
   /** Reports how many workers the current tasks could use. */
   setWantedWorkers(workers: number): void;
+  /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
+  setHeldWorkers?(count: number, isStarving: boolean): boolean;
+  warn?(message: string): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
   changed(): void;
 }
@@ -37,6 +41,9 @@ export class Dispatcher {
   private readonly feeds = new IdMap<FeedPorts>();
   private events: PlanEvent[] = [];
   private busy = false;
+  private readonly held = new HeldWorkers();
+  /** The user was told that the pool is held, and a worker still is. */
+  private hasWarned = false;
   private current: PlanState;
   private readonly config: DispatcherConfig;
   readonly timeouts: TimeoutMonitor;
@@ -122,8 +129,21 @@ export class Dispatcher {
     }
     this.timeouts.disarmIfIdle();
     if (this.wakeUp.isArmed && !this.mayNeedWakeUp) this.wakeUp.disarm();
-    this.config.setWantedWorkers(wantedWorkers(this.current));
+    this.sizeCrew();
     this.config.changed();
+  }
+
+  /** Asks for the workers that the tasks could use, and for a spare one for each that waits for a consumer. */
+  private sizeCrew(): void {
+    const { held, config, current } = this;
+    const before = held.count;
+    held.update(current);
+    const { count, isStarving } = held;
+    config.setWantedWorkers(Math.max(wantedWorkers(current), isStarving ? count + 1 : 0));
+    if (count + before === 0) return;
+    const isStuck = config.setHeldWorkers?.(count, isStarving) && isStarving;
+    if (isStuck && !this.hasWarned) config.warn?.(held.describe(current));
+    this.hasWarned = count > 0 && (this.hasWarned || isStuck === true);
   }
 
   /** Queues the values that the source of a feed has delivered. */
@@ -142,7 +162,16 @@ export class Dispatcher {
     // The credits of the source were meant for smaller tasks.
     const hasGrown = known && taskBytes > known.taskBytes && isLimitedByBytes(known, taskBytes);
     const revoked = hasGrown ? ports?.source.revokeCredits?.() : undefined;
-    this.apply({ type: 'pulled', feed, values, marks, taskBytes, revoked, at: this.now() });
+    this.apply({
+      type: 'pulled',
+      feed,
+      values,
+      marks,
+      taskBytes,
+      revoked,
+      isPaged: ports?.source.isPaged,
+      at: this.now(),
+    });
   }
 
   /** Returns true if the task of a cancelled call goes on, because its duplicates wait for it: see `Duplicates.spare`. */
@@ -237,6 +266,7 @@ export class Dispatcher {
       }
       case 'parts': {
         const { feed, worker, task, values } = command;
+        this.held.watch(feed);
         return this.consumed(feed, this.feeds.get(feed)?.parts(worker, task, values));
       }
       case 'discard':

@@ -22,10 +22,10 @@ export class SourceError extends RearguardError {
   override readonly name: string = 'SourceError';
 }
 
-/** A push scheduler sent more tasks than its `overflow` limit allows. */
+/** A source that cannot be paused is further ahead than `overflow` allows. `pullFrom` makes one that can be paused. */
 export class OverflowError extends SourceError {
   override readonly name = 'OverflowError';
-  /** Maximum number of tasks that may wait to be requested. */
+  /** The limit that was reached: `overflow.bytes` in bytes, or `overflow.limit` in tasks. */
   readonly limit: number;
   constructor(limit: number, message: string) {
     super(message);

@@ -44,7 +44,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
   private readonly run: SourceRun;
   private readonly openInner: OpenSource<unknown>;
   private readonly sink: SourceSink<unknown>;
-  private readonly patience: SourceStartOptions | undefined;
+  private readonly patience: Partial<SourceStartOptions> | undefined;
   private inner: Source | undefined;
   private known: KnownOutcomes | undefined;
   private children: [number, unknown][] = [];
@@ -79,7 +79,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
     run: SourceRun,
     openInner: OpenSource<unknown>,
     sink: SourceSink<unknown>,
-    patience: SourceStartOptions | undefined,
+    patience: Partial<SourceStartOptions> | undefined,
   ) {
     this.run = run;
     this.openInner = openInner;
@@ -104,6 +104,10 @@ export class JournalSource implements Source, SourceSink<unknown> {
 
   get dropped(): number {
     return this.inner?.dropped ?? 0;
+  }
+
+  get isPaged(): boolean | undefined {
+    return this.inner?.isPaged;
   }
 
   get released(): Promise<void> | undefined {

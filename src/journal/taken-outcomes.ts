@@ -153,6 +153,12 @@ export class TakenOutcomes {
           get closed() {
             return consumer.closed;
           },
+          outlet: consumer.outlet,
+          keep(given) {
+            if (given instanceof Receipt) return given;
+            taken.waiting.add(taken.expected);
+            return new Receipt(given, taken.expected++);
+          },
           next(given) {
             taken.passing();
             if (!(given instanceof Receipt)) {
@@ -173,6 +179,8 @@ export class TakenOutcomes {
         get closed() {
           return consumer.closed;
         },
+        outlet: consumer.outlet,
+        keep: (given) => given,
         next(given) {
           taken.passing();
           if (given.status !== 'done') return consumer.next(given);

@@ -42,6 +42,11 @@ export const isWhole = (given: unknown, from: number): given is number =>
 export const whole = (from: number): Rule<number> =>
   need(`a whole number from ${from}`, (given) => isWhole(given, from));
 
+export const byteCount: Rule<number> = need(
+  'a whole number of bytes from 1, or Infinity',
+  (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
+);
+
 // A longer delay overflows the 32 bits of a timer, which then fires at once.
 export const LONGEST_MS: number = 2 ** 31 - 1;
 

@@ -3,6 +3,7 @@ import { isDevelopment } from '#platform';
 import type { PoolOptions, Rate, Recycle } from '../contract/pool-options.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
 import {
+  byteCount,
   type Checked,
   flag,
   isRecord,
@@ -57,14 +58,10 @@ const NEVER: CheckedPoolOptions['recycle'] = {
 /** The rules for the options of a pool. `defaults.size` is the default number of workers. */
 export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions> => ({
   size: or(size, { min: defaults.size, max: defaults.size }),
+  spareWorkers: or(whole(0), 16),
   concurrency: or(whole(1), 1),
   queueCapacity: or(whole(1), 1024),
-  queueBytes: or(
-    need(
-      'a whole number of bytes from 1, or Infinity',
-      (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
-    ),
-  ),
+  queueBytes: or(byteCount),
   batch: or(
     need('"auto" or a whole number from 1', (given) => given === 'auto' || isWhole(given, 1)),
     'auto',

@@ -61,13 +61,23 @@ export function checkRouting({ key, perKey, affinity, patience, ordered }: Strea
  *
  * @throws OptionError: an option would change the order of the array
  */
-export function mapOptions<T, R, P>(options: SolveOptions<T, R, P> = {}): { ordered: true; resultCapacity?: number } {
-  const { ordered = true, priority, journal, processResult, resultCapacity } = options;
+export function mapOptions<T, R, P>(
+  options: SolveOptions<T, R, P> = {},
+): { ordered: true; resultCapacity?: number; resultBytes?: number } {
+  const {
+    ordered = true,
+    priority,
+    journal,
+    processResult,
+    resultCapacity,
+    resultBytes = Number.POSITIVE_INFINITY,
+  } = options;
   const wanted = 'left out of map(), which returns all results in the order of their tasks (use solve() or iterate())';
   if (!ordered) throw refusal('ordered', ordered, wanted);
   if (priority) throw refusal('priority', priority, wanted);
   if (journal) throw refusal('journal', journal, wanted);
   checkRouting({ ...options, ordered });
   // The array keeps every result anyway, so a slow task need not hold up the workers.
-  return processResult || resultCapacity ? { ordered } : { ordered, resultCapacity: 2 ** 30 };
+  if (processResult) return { ordered };
+  return resultCapacity ? { ordered, resultBytes } : { ordered, resultBytes, resultCapacity: 2 ** 30 };
 }

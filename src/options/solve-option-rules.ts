@@ -3,6 +3,7 @@ import type { Overflow } from '../contract/source.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import { OptionError } from '../errors/error-classes.js';
 import {
+  byteCount,
   type Checked,
   callable,
   flag,
@@ -44,17 +45,17 @@ export type CheckedSolveOptions<T, R> = Checked<
 > & {
   /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
   readonly growsWithSlots?: boolean | undefined;
-  /** `limit` is `Infinity` if the strategy is `buffer`. */
-  readonly overflow: { readonly strategy: Overflow['strategy']; readonly limit: number };
+  readonly overflow: Overflow & { readonly strategy: NonNullable<Overflow['strategy']> };
 };
 
-const overflow: Rule<CheckedSolveOptions<unknown, unknown>['overflow']> = (given, option) => {
-  const { strategy, limit } = nested({
-    strategy: oneOf<Overflow['strategy']>('error', 'drop-newest', 'drop-oldest', 'buffer'),
-    limit: or(whole(0), 65_536),
+type CheckedOverflow = CheckedSolveOptions<unknown, unknown>['overflow'];
+
+export const overflowRule: Rule<CheckedOverflow> = (given = {}, option) =>
+  nested<CheckedOverflow>({
+    strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer'), 'error'),
+    bytes: or(byteCount),
+    limit: or(whole(0)),
   })(given, option);
-  return { strategy, limit: strategy === 'buffer' ? Number.POSITIVE_INFINITY : limit };
-};
 
 const isSignal = (given: Partial<AbortSignal> | null): boolean =>
   typeof given?.aborted === 'boolean' &&
@@ -114,8 +115,9 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   ),
   processResult: or(callable()),
   resultCapacity: or(whole(1), 1024),
+  resultBytes: or(byteCount, 64 * 2 ** 20),
   transferTask: or(callable()),
-  overflow: or(overflow, { strategy: 'error', limit: 65_536 }),
+  overflow: overflowRule,
   signal: or(abortSignal),
   total: or(whole(0)),
   maxAttempts: or(whole(1), 3),

@@ -20,9 +20,9 @@ export function byteLimitOf(
   if (queueBytes === Number.POSITIVE_INFINITY) return undefined;
   if (queueBytes !== undefined) return { bytes: queueBytes, slots, followsWorkers: false, startsSlowly: true };
   const canRevoke = source.revokeCredits !== undefined;
-  // The tasks of an Observable exist whether the pool takes them or not.
+  // The demand of `fromDemand` cannot be taken back.
   if (!canRevoke && !source.watch) return undefined;
-  // A queue that chooses among its tasks needs as many as it can get.
-  const followsWorkers = !queue.ranked && !queue.keyed && !queue.routing;
+  // A queue that chooses among its tasks needs as many as it can get. Pushed tasks exist anyway.
+  const followsWorkers = !source.isPushed && !queue.ranked && !queue.keyed && !queue.routing;
   return { bytes: DEFAULT_BYTES, slots, followsWorkers, startsSlowly: !canRevoke };
 }

@@ -1,6 +1,6 @@
 import type { Subscription } from 'rxjs';
 import type { MemberState } from '../contract/quorum.js';
-import type { Restored, Source, SourceSink, SourceStartOptions } from '../contract/source.js';
+import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../contract/source.js';
 import type { FeedId, Task } from '../contract/task.js';
 import type { QueueKind, TaskQueue } from '../contract/task-queue.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
@@ -42,7 +42,7 @@ export interface FeedPool extends ByteLimitOptions {
  * There may be a hundred thousand feeds at a time, so each is one object with methods: closures took three times the
  * memory.
  */
-export class FeedLifecycle implements FeedHandle, SinkEvents {
+export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   readonly id: FeedId;
   readonly request: FeedRequest;
   /** All tasks are settled and delivered, and the scheduler is gone. */
@@ -86,6 +86,10 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
     return this.source?.dropped ?? 0;
   }
 
+  get outlet(): Stage['outlet'] {
+    return this.request.outlet;
+  }
+
   get released(): Promise<void> | undefined {
     return this.source?.released;
   }
@@ -98,7 +102,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
       this.stopListening = onAbort(request.signal, (reason) => this.cancel(reason));
     const { patience } = this.pool;
     const reuse = patience.checkClones && !request.adopt ? new ReuseWatch() : undefined;
-    const source = this.cancelReason ? NO_SOURCE : request.open(new FeedIntake(this, reuse), patience);
+    const source = this.cancelReason
+      ? NO_SOURCE
+      : request.open(new FeedIntake(this, reuse), { ...patience, stage: this });
     this.source = source;
     this.openingSource = undefined;
     if (this.cancelReason) source.close();
@@ -129,6 +135,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
     this.cancelReason = { error: reason };
     // Close the source now: commands that are planned but not carried out yet must not pull more tasks.
     (this.source ?? this.openingSource)?.close();
+    this.request.outlet?.fail();
     if (this.opened) this.cancelTasks(reason);
   }
 
@@ -226,6 +233,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents {
         adopt: reuse ? (task) => reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,
+        resultBytes: request.resultBytes,
+        slots: pool.capacity,
         maxAttempts,
         timeout,
         rerun,

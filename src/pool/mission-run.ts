@@ -1,4 +1,5 @@
 import type { Subscriber } from 'rxjs';
+import { Outlet } from '../interop/pause.js';
 import type { Consumer, InContext } from '../results/result-sink.js';
 import type { EarlyEnd } from './incomplete-stream-error.js';
 import type { Ending, FeedHandle, PoolCore } from './pool-types.js';
@@ -49,6 +50,7 @@ export class MissionRun {
   /** Actions that were requested while the run was starting: the first values may arrive before the pool is known. */
   private deferred: ((run: StartedRun) => void)[] = [];
   private hasEnded = false;
+  private readonly outlet = new Outlet();
   private readonly events: RunEvents;
   /** The async context of the subscriber that started the run. */
   private readonly inContext: InContext;
@@ -61,10 +63,12 @@ export class MissionRun {
   add(member: RunSubscriber): () => void {
     this.subscribers.add(member);
     this.updateSoleSubscriber();
+    const disconnect = this.outlet.connect(member.subscriber);
     return () => {
       this.subscribers.delete(member);
       this.updateSoleSubscriber();
       if (this.subscribers.size === 0) this.abandon();
+      disconnect();
     };
   }
 
@@ -82,6 +86,7 @@ export class MissionRun {
         return subscribers.size === 0;
       },
       next: (value) => this.next(value),
+      outlet: this.outlet,
     };
     const run = begin(
       consumer,

@@ -8,6 +8,7 @@ import type { OpenSource } from '../contract/source.js';
 import type { KeyAndPriority, Task } from '../contract/task.js';
 import type { QueueKind } from '../contract/task-queue.js';
 import type { Crew } from '../crew/crew.js';
+import type { Outlet } from '../interop/pause.js';
 import type { CheckedWindow } from '../options/window-option-rules.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, ResultSink, SinkEvents } from '../results/result-sink.js';
@@ -31,7 +32,10 @@ export interface FeedRequest {
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
   /** See `FeedConfig.adopt`. */
   readonly adopt?: ((task: Task) => void) | undefined;
+  /** Where later stages pause the results. Absent if they are not emitted by an Observable. */
+  readonly outlet?: Outlet | undefined;
   readonly resultCapacity: number;
+  readonly resultBytes?: number | undefined;
   readonly growsWithSlots?: boolean | undefined;
   /** Number of tasks that was announced for the scheduler. */
   readonly total?: number | undefined;
@@ -64,7 +68,9 @@ export interface PoolCrew
       Crew,
       'isStopping' | 'isEmpty' | 'send' | 'revokeUnstarted' | 'broadcast' | 'profile' | 'stop' | 'terminate'
     >,
-    Partial<Pick<Crew, 'start' | 'running' | 'setWantedWorkers' | 'terminateWorker' | 'keepProcessAlive'>> {
+    Partial<
+      Pick<Crew, 'start' | 'running' | 'setWantedWorkers' | 'setHeldWorkers' | 'terminateWorker' | 'keepProcessAlive'>
+    > {
   /** Number of workers on other machines. */
   readonly size?: number;
   /** Puts hosts in the place of workers. */

@@ -4,8 +4,9 @@ import { orderedSink } from './ordered-sink.js';
 import { outcomeSink } from './outcome-sink.js';
 import { processingSink } from './processing-sink.js';
 import { pullBuffer } from './pull-buffer.js';
-import type { Consumer, InContext, PullingConsumer, ResultSink, SinkEvents } from './result-sink.js';
-import { PushOutput, valueSink } from './value-sink.js';
+import { PushOutput } from './push-output.js';
+import type { Consumer, InContext, PullingConsumer, ResultSink, SinkEvents, ValueOutput } from './result-sink.js';
+import { valueSink } from './value-sink.js';
 
 /** The consumer of the results, and the form in which it wants them. */
 export type ResultConsumer =
@@ -20,23 +21,23 @@ export function makeSink(
   inContext: InContext,
   events: SinkEvents,
 ): ResultSink {
-  const sink =
-    target.wanted === 'outcomes'
-      ? outcomeSink(target.consumer, inContext, events)
-      : valuesSink(target, options, inContext, events);
-  return options.ordered ? orderedSink(sink, events) : sink;
+  const inOrder = (sink: ResultSink): ResultSink => (options.ordered ? orderedSink(sink, events) : sink);
+  if (target.wanted === 'pulled values')
+    return inOrder(valuesSink(pullBuffer(target.consumer, events, options.resultCapacity), options, inContext, events));
+  const { outlet } = target.consumer;
+  const inBatch: InContext = outlet ? (work) => inContext(() => outlet.batch(work)) : inContext;
+  const output = new PushOutput(target.consumer, inBatch, events);
+  return inOrder(
+    target.wanted === 'outcomes' ? outcomeSink(output, inBatch) : valuesSink(output, options, inBatch, output.events),
+  );
 }
 
 function valuesSink(
-  target: Exclude<ResultConsumer, { wanted: 'outcomes' }>,
-  { processResult, processConcurrency, ordered, deadLetters, resultCapacity }: CheckedSolveOptions<unknown, unknown>,
+  output: ValueOutput,
+  { processResult, processConcurrency, ordered, deadLetters }: CheckedSolveOptions<unknown, unknown>,
   inContext: InContext,
   events: SinkEvents,
 ): ResultSink {
-  const output =
-    target.wanted === 'pulled values'
-      ? pullBuffer(target.consumer, events, resultCapacity)
-      : new PushOutput(target.consumer);
   const values = valueSink(output, inContext, deadLetters, events);
   if (!processResult) return values;
   const processing = { process: processResult, concurrency: processConcurrency, ordered };

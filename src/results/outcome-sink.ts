@@ -1,35 +1,35 @@
 import type { Outcome, OutcomeFacts } from '../contract/outcome.js';
 import type { Task } from '../contract/task.js';
-import type { Consumer, InContext, ResultSink, SinkEvents } from './result-sink.js';
+import type { PushOutput } from './push-output.js';
+import type { InContext, ResultSink } from './result-sink.js';
 
 type Failure = (Outcome<unknown, unknown> & { status: 'failed' })['error'];
 
 /** Emits the outcome of every task with its facts, including failed and cancelled tasks. */
-export function outcomeSink(
-  consumer: Consumer<Outcome<unknown, unknown>>,
-  inContext: InContext,
-  events: SinkEvents,
-): ResultSink {
+export function outcomeSink(output: PushOutput, inContext: InContext): ResultSink {
   let muted = false;
-  const emit = (outcomes: Iterable<Outcome<unknown, unknown>>): void =>
+  /** Returns how many results the consumer has taken. */
+  const emit = (outcomes: readonly Outcome<unknown, unknown>[]): number => {
+    let taken = 0;
     inContext(() => {
       for (const outcome of outcomes) {
-        if (muted || consumer.closed) return;
-        consumer.next(outcome);
+        if (muted || output.closed) taken++;
+        else if (outcome.status === 'done') taken += output.emit(outcome);
+        else output.emitNow(outcome);
       }
     });
+    return taken;
+  };
   return {
     timed: true,
-    deliver(worker, tasks, values, times) {
+    deliver: (worker, tasks, values, times) =>
       emit(
         tasks.map((task, i) => ({
           status: 'done',
           value: values[i],
           ...facts(task, task.attempts + 1, worker, typeof times === 'number' ? times : (times[i] as number)),
         })),
-      );
-      return values.length;
-    },
+      ),
     // Workers are told that each task has one result, so no parts arrive.
     parts: (_worker, _task, values) => values.length,
     ended: () => undefined,
@@ -41,7 +41,7 @@ export function outcomeSink(
     cancel(tasks, reason) {
       emit(tasks.map((task) => ({ status: 'cancelled', reason, ...facts(task, task.attempts, undefined, 0) })));
     },
-    over: () => events.drained(),
+    over: () => output.events.drained(),
     mute() {
       muted = true;
     },

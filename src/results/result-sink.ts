@@ -1,5 +1,6 @@
 import type { FailedAttempt } from '../contract/outcome.js';
 import type { Task, WorkerId } from '../contract/task.js';
+import type { Outlet } from '../interop/pause.js';
 
 /** Receives the outcomes of one feed. */
 export interface ResultSink {
@@ -35,7 +36,7 @@ export interface ResultSink {
 
 /** What a sink reports to the pool. */
 export interface SinkEvents {
-  /** The consumer took results after they were delivered. */
+  /** The consumer took results after they were delivered. A negative count takes room away. */
   consumed(count: number): void;
   /** The stream cannot go on. */
   fatal(error: unknown): void;
@@ -49,6 +50,13 @@ export interface SinkEvents {
 export interface Consumer<V> {
   readonly closed: boolean;
   next(value: V): void;
+  /** Absent if the consumer cannot pause the stream. */
+  readonly outlet?: Outlet | undefined;
+  /**
+   * Present if a value that is not taken goes to the next run. Called for a value that must wait, and returns what is to
+   * be passed to `next` later.
+   */
+  keep?(value: V): V;
 }
 
 /** A consumer that takes results when it is ready for them, such as an iteration. */

@@ -1,25 +1,7 @@
 import type { NextObserver } from 'rxjs';
 import type { DeadLetter, FailedAttempt } from '../contract/outcome.js';
 import type { Task } from '../contract/task.js';
-import type { Consumer, InContext, ResultSink, SinkEvents, ValueOutput } from './result-sink.js';
-
-/** Passes each value to the consumer of an Observable, which takes it at once. */
-export class PushOutput implements ValueOutput {
-  private readonly consumer: Consumer<unknown>;
-
-  constructor(consumer: Consumer<unknown>) {
-    this.consumer = consumer;
-  }
-
-  get closed(): boolean {
-    return this.consumer.closed;
-  }
-
-  emit(value: unknown): number {
-    this.consumer.next(value);
-    return 1;
-  }
-}
+import type { InContext, ResultSink, SinkEvents, ValueOutput } from './result-sink.js';
 
 /** Emits results as bare values, as they come. */
 export function valueSink(

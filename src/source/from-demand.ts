@@ -18,7 +18,8 @@ import { isAnyObservable, toObservable } from './to-rxjs-observable.js';
  * pool$     --------A---B------C---D---(E|)
  * ```
  *
- * **Backpressure** `demand$` emits how many more tasks the pool has room for. Tasks beyond that number wait, and are
+ * **Backpressure** `demand$` emits how many more tasks the pool has room for. It asks in pages, like `min_demand` of
+ * GenStage: when the queue is half empty, or has no task that could start. Tasks beyond the demand wait, and are
  * subject to the `overflow` option. Demand is kept while `demand$` has no subscriber. A new subscriber also gets the
  * demand that the previous one did not answer, so a `retry` starts with everything that is still missing.
  *
@@ -43,9 +44,9 @@ export function openDemand<T>(
   { fromDemand: project }: DemandScheduler<T>,
   overflow: Overflow | undefined,
 ): OpenSource<T> {
-  return (sink) => {
+  return (sink, { stage } = {}) => {
     let demand: Demand | undefined;
-    const policy = { overflow, advice: 'emit no more than demand$ asks for' };
+    const policy = { overflow, advice: 'emit no more than demand$ asks for', stage };
     const gate = openPushed(sink, policy, (own) => {
       const created = new Demand(own);
       demand = created;
@@ -54,6 +55,7 @@ export function openDemand<T>(
       );
     });
     return {
+      isPaged: true,
       request(count) {
         gate.request(count);
         demand?.emitMissing();

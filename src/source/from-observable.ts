@@ -6,8 +6,8 @@ import { toObservable } from './to-rxjs-observable.js';
 /**
  * Subscribes to an Observable at once and holds its values until there are credits for them.
  *
- * **Backpressure**: an Observable cannot be asked to wait, so the overflow policy limits the waiting values. A
- * completion or an error is passed on after them.
+ * **Backpressure**: the stages that feed it are paused, and the overflow policy limits the values that come all the
+ * same. A completion or an error is passed on after the waiting values.
  *
  * **Cancellation**: `close()` unsubscribes once. An overflow unsubscribes at once.
  */
@@ -15,5 +15,6 @@ export function fromObservable<T>(
   observable: Observable<T> | InteropObservable<T>,
   overflow: Overflow | undefined,
 ): OpenSource<T> {
-  return (sink) => openPushed(sink, { overflow, advice: 'use fromDemand' }, () => toObservable(observable));
+  const advice = 'begin the pipe with pullFrom(…) of an iterable, a stream or fromDemand(…), which can be paused';
+  return (sink, { stage } = {}) => openPushed(sink, { overflow, advice, stage }, () => toObservable(observable));
 }

@@ -90,8 +90,8 @@ export function openThread<T>(
   start: StartScheduler | undefined,
 ): OpenSource<T> {
   const thread = checkThread(worker, workerProtocols);
-  return (sink, patience = DEFAULT_PATIENCE) =>
+  return (sink, patience) =>
     start
-      ? new ThreadSource(sink, (events) => start(thread, data, patience, events))
+      ? new ThreadSource(sink, (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events))
       : failedSource(sink, new SourceError('nobody can start a thread for this scheduler'));
 }

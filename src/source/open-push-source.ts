@@ -1,6 +1,6 @@
 import { Observable, type Subscriber } from 'rxjs';
-import type { Overflow, SourceSink } from '../contract/source.js';
-import { OverflowBuffer } from './overflow-buffer.js';
+import type { SourceSink } from '../contract/source.js';
+import { OverflowBuffer, type Pusher } from './overflow-buffer.js';
 import { reportUnhandled } from './report-unhandled.js';
 
 /**
@@ -9,7 +9,7 @@ import { reportUnhandled } from './report-unhandled.js';
  */
 export function openPushed<T>(
   sink: SourceSink<T>,
-  policy: { readonly overflow: Overflow | undefined; readonly advice: string },
+  policy: Omit<Pusher, 'stop'>,
   make: (gate: OverflowBuffer<T>) => Observable<T>,
 ): OverflowBuffer<T> {
   let subscriber: Subscriber<T> | undefined;
@@ -25,8 +25,10 @@ export function openPushed<T>(
   // The wrapper sets `subscriber` before the first value, because the source may be stopped during the subscription.
   const pushed$ = new Observable<T>((own) => {
     subscriber = own;
-    const made$ = make(gate);
-    return own.closed ? undefined : made$.subscribe(own);
+    gate.inlet.connect(own, () => {
+      const made$ = make(gate);
+      if (!own.closed) own.add(made$.subscribe(own));
+    });
   });
   pushed$.subscribe({
     next: (value) => gate.push(value),

@@ -28,7 +28,7 @@ export interface SchedulerSource<T> {
  * If the scheduler is a function, it is called at each opening. If it throws or does not return a scheduler, the source
  * fails.
  *
- * @param overflow - for Observables and `fromDemand`; default `{ strategy: 'error', limit: 65536 }`
+ * @param overflow - for Observables and `fromDemand`; default: an error at 256 MiB
  * @param start - starts the thread for `fromThread`
  * @throws OptionError: not a scheduler
  */

@@ -1,8 +1,16 @@
 import { ArrayQueue } from '../collections/array-queue.js';
-import type { Overflow, SourceSink } from '../contract/source.js';
+import type { Overflow, SourceSink, Stage } from '../contract/source.js';
 import { OverflowError } from '../errors/error-classes.js';
+import { emittingOutlet, Inlet } from '../interop/pause.js';
+import { estimateBytes, SMALL_TASK_BYTES } from '../wire/estimate-bytes.js';
 
-const DEFAULT_LIMIT = 65_536;
+const MIB = 2 ** 20;
+const DEFAULT_BYTES = 256 * MIB;
+/** What a value takes beside its content. */
+const VALUE_BYTES = 32;
+/** The source is paused when so many values or bytes have no credit, and resumed below half of both. */
+const HIGH_MARK = 16;
+const HIGH_MARK_BYTES = MIB;
 
 type Ending = { readonly kind: 'end' } | { readonly kind: 'fail'; readonly error: unknown };
 
@@ -11,31 +19,45 @@ export interface Pusher {
   readonly overflow: Overflow | undefined;
   /** Advice for the message of an overflow error. */
   readonly advice: string;
+  /** The stage that the values are for. */
+  readonly stage?: Stage | undefined;
   /** Stops the source. Called when the buffer accepts no more values, possibly several times. */
   stop(): void;
 }
 
 /**
- * Passes on one pushed value per credit, and holds back the others under the overflow policy.
+ * Passes on one pushed value per credit, and holds back the others. It pauses the stages that feed it; values that come
+ * all the same are subject to the overflow policy.
  *
- * An end or an error is passed on after all values that came before it.
+ * An end or an error of the source is passed on after all values that came before it.
  */
 export class OverflowBuffer<T> {
   dropped = 0;
+  readonly isPushed = true;
+  readonly inlet: Inlet;
   private readonly sink: SourceSink<T>;
   private readonly pusher: Pusher;
   private readonly limit: number;
+  private readonly maxBytes: number;
+  private readonly highMark: number;
   private readonly waiting = new ArrayQueue<T>();
   private credits = 0;
+  /** Estimated size of the values that have no credit. */
+  private bytes = 0;
   private delivering = false;
+  /** Values with credits wait for the rest of the batch that an earlier stage is emitting. */
+  private isCollecting = false;
   private ending: Ending | undefined;
   private closed = false;
 
   constructor(sink: SourceSink<T>, pusher: Pusher) {
     this.sink = sink;
     this.pusher = pusher;
-    const { strategy = 'error', limit = DEFAULT_LIMIT } = pusher.overflow ?? {};
+    this.inlet = new Inlet(pusher.stage?.outlet);
+    const { strategy, limit = Infinity, bytes = DEFAULT_BYTES } = pusher.overflow ?? {};
     this.limit = strategy === 'buffer' ? Infinity : limit;
+    this.maxBytes = strategy === 'buffer' ? Infinity : bytes;
+    this.highMark = Math.min(HIGH_MARK, this.limit);
   }
 
   /** Number of credits without a value; negative if values wait for credits. */
@@ -45,21 +67,26 @@ export class OverflowBuffer<T> {
 
   request(count: number): void {
     if (this.closed) return;
+    this.forgetBytes(count);
     this.credits += count;
     this.flush();
+    if (-this.missing < this.highMark / 2 && !this.isLarge(2)) this.inlet.release();
+  }
+
+  revokeCredits(): number {
+    const unused = Math.max(0, this.missing);
+    this.credits -= unused;
+    return unused;
   }
 
   push(value: T): void {
     if (this.ending !== undefined || this.closed) return;
-    // While an array is being delivered, values wait although there are credits for them. They do not count against the
-    // limit.
-    if (this.waiting.size - this.credits >= this.limit) {
-      this.overflow(value);
-      return;
-    }
+    // While an array is being delivered, values wait although there are credits for them. They count against no limit.
+    if (this.missing <= 0 && !this.makeRoom(value)) return;
     this.sink.handovers?.handed(value);
     this.waiting.push(value);
-    this.flush();
+    if (this.inlet.isFull || -this.missing >= this.highMark || this.isLarge(1)) this.inlet.fill();
+    if (this.credits > 0 && !this.isCollecting) this.flushWithBatch(value);
   }
 
   end(): void {
@@ -75,33 +102,71 @@ export class OverflowBuffer<T> {
     this.closed = true;
     this.waiting.clear();
     this.pusher.stop();
+    this.inlet.release();
   }
 
   private endWith(ending: Ending): void {
     this.ending ??= ending;
     this.flush();
+    this.inlet.release();
   }
 
-  private overflow(value: T): void {
-    if (this.pusher.overflow === undefined || this.pusher.overflow.strategy === 'error') {
-      this.ending = { kind: 'fail', error: this.overflowError() };
-      this.pusher.stop();
-      this.flush();
-      return;
+  /** Whether the values without credit have reached this fraction (1 / `parts`) of the high mark for bytes. */
+  private isLarge(parts: number): boolean {
+    return this.bytes * parts >= Math.min(HIGH_MARK_BYTES, this.maxBytes / 2);
+  }
+
+  /** Applies the overflow policy to a value that has no credit. Returns whether it may wait. */
+  private makeRoom(value: T): boolean {
+    const { strategy = 'error' } = this.pusher.overflow ?? {};
+    // One value may always wait, however large it is.
+    while (-this.missing >= this.limit || this.bytes >= this.maxBytes) {
+      if (strategy === 'error') {
+        this.overflow();
+        return false;
+      }
+      this.dropped += 1;
+      if (strategy === 'drop-newest' || this.waiting.size === 0) return false;
+      this.sink.handovers?.forget();
+      this.forgetBytes(1);
+      this.waiting.take();
     }
-    this.dropped += 1;
-    if (this.pusher.overflow.strategy === 'drop-newest' || this.waiting.size === 0) return;
-    this.sink.handovers?.forget();
-    this.waiting.take();
-    this.waiting.push(value);
+    this.bytes += estimateBytes(value) + VALUE_BYTES;
+    return true;
   }
 
-  private overflowError(): OverflowError {
-    const tasks = `${this.limit.toLocaleString('en-US')} tasks`;
-    return new OverflowError(
-      this.limit,
-      `the scheduler is ahead by ${tasks} (overflow.limit): raise it, choose another overflow.strategy, or ${this.pusher.advice}`,
+  /** Subtracts the mean size of so many values, which have left or got credits. */
+  private forgetBytes(count: number): void {
+    const ahead = -this.missing;
+    this.bytes = count < ahead ? (this.bytes * (ahead - count)) / ahead : 0;
+  }
+
+  private overflow(): void {
+    const { advice, stage } = this.pusher;
+    const isCount = -this.missing >= this.limit;
+    const size = this.maxBytes % MIB === 0 ? `${this.maxBytes / MIB} MiB` : `${this.maxBytes} bytes`;
+    const ahead = isCount ? `${this.limit.toLocaleString('en-US')} tasks (overflow.limit)` : `${size} (overflow.bytes)`;
+    const error = new OverflowError(
+      isCount ? this.limit : this.maxBytes,
+      `the source does not wait, and is ahead by ${ahead}: raise it, choose another overflow.strategy, or ${advice}`,
     );
+    // To work through so many values first could take hours.
+    if (!isCount) this.waiting.clear();
+    this.ending = { kind: 'fail', error };
+    this.pusher.stop();
+    if (!isCount) stage?.cancel(error);
+    this.endWith(this.ending);
+  }
+
+  /** Delivers small values together with the others of their batch: each delivery costs a plan and a message. */
+  private flushWithBatch(value: T): void {
+    const outlet = this.delivering ? undefined : emittingOutlet();
+    if (!outlet || estimateBytes(value) > SMALL_TASK_BYTES) return this.flush();
+    this.isCollecting = true;
+    outlet.afterBatch(() => {
+      this.isCollecting = false;
+      this.flush();
+    });
   }
 
   private flush(): void {

@@ -25,6 +25,14 @@ class BoundSource implements Source {
     return this.source.revokeCredits?.bind(this.source);
   }
 
+  get isPushed(): boolean | undefined {
+    return this.source.isPushed;
+  }
+
+  get isPaged(): boolean | undefined {
+    return this.source.isPaged;
+  }
+
   get released(): Promise<void> | undefined {
     return this.source.released;
   }

@@ -11,6 +11,7 @@ import type { Command, PlanEvent } from './model/events-and-commands.js';
 import { retryDue, unlockKeys } from './model/keys-of-abandoned-tasks.js';
 import type { PlanState } from './model/plan-state.js';
 import { expireOld } from './model/rate-limiter.js';
+import { recordConsumed } from './model/result-bytes.js';
 import { updateTotals } from './model/running-totals.js';
 import { newWorkerLedger } from './model/worker-ledger.js';
 import { assign, isRateLimited, prefetch, replenish } from './rules/assign.js';
@@ -136,7 +137,12 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
       return cancelTasks(state, event, commands);
     case 'consumed': {
       const feed = changeFeed(state, event.feed);
-      if (feed) feed.unconsumed -= event.count;
+      if (feed) recordConsumed(feed, event.count);
+      return;
+    }
+    case 'withheld': {
+      const feed = changeFeed(state, event.feed);
+      if (feed) feed.withheld = event.count;
       return;
     }
     case 'given-up':

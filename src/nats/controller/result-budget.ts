@@ -15,8 +15,8 @@ export interface ResultBudgetConfig {
   readonly isOrdered: boolean;
   slots(): number;
   feed(): Readonly<Feed> | undefined;
-  /** Tells the plan that results were taken. A negative count takes room away. */
-  consumed(count: number): void;
+  /** Tells the plan how much room is not to be used. */
+  withhold(count: number): void;
 }
 
 /** Lowers the number of results that may be under way or wait, so that they fit into memory and into their stream. */
@@ -34,23 +34,24 @@ export class ResultBudget {
   }
 
   measured(bytes: number, count: number, areSeveral: boolean): void {
-    const { resultCapacity, queueBytes, isOrdered, slots, consumed } = this.config;
+    const { resultCapacity, queueBytes, isOrdered, slots, withhold } = this.config;
     const size = bytes / count;
     this.resultBytes = Math.max(size, this.resultBytes + WEIGHT * (size - this.resultBytes));
     const fitting = Math.min(slots() + queueBytes / this.resultBytes, this.storageBytes / 2 / this.resultBytes);
     const capacity = Math.max(1, Math.floor(fitting), this.neededByGenerators(areSeveral ? count : 0));
     const surplus = resultCapacity - capacity;
     const withheld = Math.max(0, this.hasHead || (isOrdered && areSeveral) ? this.sparingHead(surplus) : surplus);
-    const change = this.withheld - withheld;
+    if (withheld === this.withheld) return;
     this.withheld = withheld;
-    if (change !== 0) consumed(change);
+    withhold(withheld);
   }
 
   /** The task whose turn it is counts on a share of the room, whatever the others hold. Only free room beyond it may be withheld. */
   private sparingHead(surplus: number): number {
     const feed = this.config.feed();
     if (!feed) return 0;
-    const spare = feed.resultCapacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - MAX_CREDIT;
+    const used = feed.inFlight + feed.outstandingResultCredit + feed.unconsumed + feed.withheld;
+    const spare = feed.resultCapacity - used - MAX_CREDIT;
     // The share is set aside once. If it is not free later, that task uses it.
     const more = this.hasHead ? Math.max(0, spare) : spare;
     this.hasHead = true;
@@ -85,7 +86,7 @@ export function streamBudgets(
         isOrdered: feed.order !== undefined,
         slots: () => state.addedSlots,
         feed: () => feed,
-        consumed: (count) => dispatcher.apply({ type: 'consumed', feed: feed.id, count }),
+        withhold: (count) => dispatcher.apply({ type: 'withheld', feed: feed.id, count }),
       });
     budgets.set(feed, budget);
     budget.measured(...size);

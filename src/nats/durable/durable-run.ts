@@ -47,13 +47,17 @@ export class DurableRun {
   constructor(options: CheckedRun, connector: Connector) {
     this.options = options;
     this.connector = connector;
+    const dispatcher = () => this.crew.engine.stages.dispatcher;
     this.budget = new ResultBudget({
       resultCapacity: options.resultCapacity,
       queueBytes: options.queueBytes ?? DEFAULT_BYTES,
       isOrdered: options.ordered,
-      slots: () => this.crew.engine.stages.dispatcher.state.addedSlots,
-      feed: () => [...this.crew.engine.stages.dispatcher.state.feeds.values()][0],
-      consumed: (count) => this.sinkEvents?.consumed(count),
+      slots: () => dispatcher().state.addedSlots,
+      feed: () => [...dispatcher().state.feeds.values()][0],
+      withhold(count) {
+        for (const { id } of dispatcher().state.feeds.values())
+          dispatcher().apply({ type: 'withheld', feed: id, count });
+      },
     });
     this.journal = new RunJournal({
       options,

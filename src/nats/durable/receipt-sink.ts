@@ -63,6 +63,8 @@ export class ReceiptSink implements ResultSink {
       get closed() {
         return consumer.closed;
       },
+      outlet: consumer.outlet,
+      ...(options.whenLeft === 'keep' && { keep: (receipt) => receipt }),
       next: (receipt) => {
         if (isLeft(receipt as Receipt)) return;
         // Before the consumer runs: it may end the run, whose last checkpoint must count this result.

@@ -20,7 +20,7 @@ export interface Resumption {
 export interface ResumingSourceConfig {
   readonly open: OpenSource<unknown>;
   readonly sink: SourceSink<unknown>;
-  readonly patience: SourceStartOptions | undefined;
+  readonly patience: Partial<SourceStartOptions> | undefined;
   /** The scheduler is a function that takes the number of its first task. */
   readonly canSeek: boolean;
   readonly isOrdered: boolean;
@@ -57,6 +57,10 @@ export class ResumingSource implements Source {
 
   get dropped(): number {
     return this.inner?.dropped ?? 0;
+  }
+
+  get isPaged(): boolean | undefined {
+    return this.inner?.isPaged;
   }
 
   get released(): Promise<void> | undefined {

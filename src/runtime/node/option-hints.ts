@@ -12,13 +12,13 @@ const OPTION_GROUPS = [
   {
     of: 'openPool, workerPool, solveWith(worker) and serveWorkers',
     names:
-      'size concurrency queueCapacity queueBytes batch window rate startTimeout stopTimeout lingerTimeout idleTimeout grace recycle isolation resourceLimits env execArgv cwd logs name setupData checkClones',
+      'size spareWorkers concurrency queueCapacity queueBytes batch window rate startTimeout stopTimeout lingerTimeout idleTimeout grace recycle isolation resourceLimits env execArgv cwd logs name setupData checkClones',
   },
   { of: 'openPool', names: 'maxQueue perKey patience' },
   {
     of: 'solve, outcomes, iterate, transform, solveWith and workerPool',
     names:
-      'solver deadLetters processResult resultCapacity transferTask overflow signal total maxAttempts timeout retry ordered key perKey affinity patience priority processConcurrency rerun journal id on onProgress',
+      'solver deadLetters processResult resultCapacity resultBytes transferTask overflow signal total maxAttempts timeout retry ordered key perKey affinity patience priority processConcurrency rerun journal id on onProgress',
   },
   { of: 'run', names: 'solver signal timeout retry transfer key affinity id priority delay on onProgress' },
 ].map(({ of, names }) => ({ of, names: names.split(' ') }));
@@ -67,7 +67,7 @@ addAliases(
 );
 addAliases('retry, { attempts, delay, when }', 'attempts delay when retries maxretries retrylimit retrycount backoff');
 addAliases('rate, { limit, perMs }', 'limit perms ratelimit interval intervalcap');
-addAliases('overflow, { strategy, limit }', 'strategy buffersize');
+addAliases('overflow, { strategy, bytes, limit }', 'strategy buffersize');
 addAliases(
   'resourceLimits, { maxOldGenerationSizeMb, … }',
   'maxoldgenerationsizemb maxyounggenerationsizemb coderangesizemb stacksizemb memorylimit maxmemory',

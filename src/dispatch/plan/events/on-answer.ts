@@ -4,6 +4,7 @@ import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { BrokenRule, Command, FailedAnswer, PlanEvent } from '../model/events-and-commands.js';
 import { refundTasks, resetBusyEstimate, settleLeases } from '../model/leases.js';
 import type { Feed, PlanState } from '../model/plan-state.js';
+import { recordResults } from '../model/result-bytes.js';
 import { releaseResultCredit } from '../model/result-room.js';
 import { recordServiceTime } from '../model/task-cost.js';
 import { settleCharge } from '../rules/fairness.js';
@@ -90,15 +91,16 @@ function deliver(
     if (feed) {
       const isWholeAnswer = start === 0 && end === values.length;
       const done = (isWholeAnswer ? tasks : tasks.slice(start, end)) as readonly Task[];
+      const results = isWholeAnswer ? values : values.slice(start, end);
+      recordResults(feed, done[0] as Task, results);
       feed.queue.settled(done);
       recordDone(state, feed, done, times ? sum(times, start, end) : mean * (end - start));
-      feed.unconsumed += done.length;
       commands.push({
         type: 'deliver',
         feed: feed.id,
         worker: event.worker,
         tasks: done,
-        values: isWholeAnswer ? values : values.slice(start, end),
+        values: results,
         times: times ? times.slice(start, end) : mean,
       });
     }

@@ -49,6 +49,7 @@ export function resize(state: PlanState, by: number): void {
 function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
   if (feed.growsWithSlots) feed.resultCapacity = Math.max(feed.resultCapacity, 2 * addedSlots);
   if (feed.window > 0) feed.window += slots;
+  if (feed.slots !== undefined) feed.slots += slots;
   if (feed.byteLimit) feed.byteLimit.slots += slots;
 }
 
@@ -64,6 +65,8 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     queue: windows ? new WindowQueue(queue, windows.waiting) : queue,
     window,
     resultCapacity,
+    resultBytes: config.resultBytes,
+    slots: config.slots,
     maxAttempts,
     timeout,
     rerun,
@@ -90,6 +93,9 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     cancelled: 0,
     retried: 0,
     unconsumed: 0,
+    withheld: 0,
+    resultSize: 0,
+    isPaged: false,
     isMultiResult: false,
     emittingTasks: new Set(),
     outstandingResultCredit: 0,
@@ -122,6 +128,7 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
   const feed = changeFeed(state, event.feed);
   if (!feed?.sourceOpen) return;
   feed.credits = Math.max(0, feed.credits - values.length - (event.revoked ?? 0));
+  if (event.isPaged) feed.isPaged = true;
   if (event.taskBytes) recordTaskBytes(feed, event.taskBytes, values.length, unsettled(feed));
   // Duplicates leave the queue without being sent.
   if (feed.movingTasks && unsettled(feed) === feed.inFlight) feed.movingTasks = undefined;

@@ -4,6 +4,7 @@ import { changeFeed } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { taskOf } from '../model/leases.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
+import { recordResults } from '../model/result-bytes.js';
 
 /**
  * Delivers partial results, which do not settle their tasks. Results for leases that are gone, and results that arrived
@@ -23,7 +24,7 @@ export function onPartialResults(state: PlanState, event: PlanEvent & { type: 'p
     several.received += fresh.length;
     several.delivered += fresh.length;
     feed.outstandingResultCredit -= fresh.length;
-    feed.unconsumed += fresh.length;
+    recordResults(feed, task, fresh);
     commands.push({ type: 'parts', feed: feed.id, worker: worker.id, task, values: fresh });
   }
 }

@@ -44,6 +44,8 @@ export type PlanEvent =
       readonly taskBytes?: number | undefined;
       /** Credits that were taken back from the source, because these tasks are larger than expected. */
       readonly revoked?: number | undefined;
+      /** See `Source.isPaged`. */
+      readonly isPaged?: boolean | undefined;
       /** Time limit of these tasks in ms. Default: the limit of the feed. */
       readonly timeout?: number | undefined;
       /** What a call wants to move with its task. */
@@ -83,6 +85,8 @@ export type PlanEvent =
   /** The time set by the `wake` command has come. */
   | { readonly type: 'woken' }
   | { readonly type: 'consumed'; readonly feed: FeedId; readonly count: number }
+  /** From now on, so much of the room for results is not to be used. */
+  | { readonly type: 'withheld'; readonly feed: FeedId; readonly count: number }
   | { readonly type: 'retries-due'; readonly tasks: readonly Task[] }
   | { readonly type: 'worker-ready'; readonly worker: WorkerId; readonly labels?: readonly string[] | undefined }
   | {

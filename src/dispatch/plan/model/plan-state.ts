@@ -32,6 +32,10 @@ export interface FeedConfig {
   /** Gives each task of the source its index and its earlier attempts, in a run that other controllers have begun. */
   readonly adopt?: ((task: Task) => void) | undefined;
   resultCapacity: number;
+  /** Maximum size of the results that wait. Undefined: no limit. */
+  readonly resultBytes?: number | undefined;
+  /** Number of tasks that the workers of the pool run at a time, spare ones apart. Undefined: unknown. */
+  slots?: number | undefined;
   /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
   readonly growsWithSlots?: boolean | undefined;
   /** Number of lost workers after which a task fails. */
@@ -84,6 +88,12 @@ export interface Feed extends FeedConfig {
   retried: number;
   /** Results that the consumer has not taken yet. */
   unconsumed: number;
+  /** Room for results that is not to be used, because the server of a pool over many machines could not hold them. */
+  withheld: number;
+  /** Recent estimate of the size of a result; 0 while nothing is known. */
+  resultSize: number;
+  /** The source is asked for pages of tasks. */
+  isPaged: boolean;
   /** A task of the feed was seen to give several results. */
   isMultiResult: boolean;
   /** In-flight tasks that have sent partial results, in the order of their turns for credit. */
@@ -331,5 +341,7 @@ export function sourceDemand(feed: Feed): number {
   if (!feed.sourceOpen || feed.draining || feed.window === 0) return 0;
   const held = unsettled(feed);
   if (isWellStocked(feed)) return 0;
-  return Math.min(feed.window - held, roomByBytes(feed, held)) - feed.credits;
+  const room = Math.min(feed.window - held, roomByBytes(feed, held)) - feed.credits;
+  // The low mark is at half. A source that has sent less than it was asked for is asked again when the queue is empty.
+  return feed.isPaged && feed.queue.ready > 0 && room < feed.queue.ready + feed.credits ? 0 : room;
 }

@@ -13,8 +13,15 @@ export interface ResultOrder {
   readonly settledAhead: RangeSet;
   /** In-flight tasks by `seq`. Recorded from the time when a task of the feed was seen to give several results. */
   readonly inFlight: Map<number, Task>;
+  /** At least so many of the results that wait are in front of the consumer, and not behind the head. */
+  released: number;
   /** Results of an earlier run that wait for their turn. Only then do they take room, or the head might find none. */
   restored?: ArrayQueue<{ readonly seq: number; readonly count: number }>;
 }
 
-export const newResultOrder = (): ResultOrder => ({ head: 0, settledAhead: new RangeSet(), inFlight: new Map() });
+export const newResultOrder = (): ResultOrder => ({
+  head: 0,
+  released: 0,
+  settledAhead: new RangeSet(),
+  inFlight: new Map(),
+});

@@ -1,6 +1,7 @@
 import type { Task } from '../../../contract/task.js';
 import { activeOrder } from './advance-ordered-head.js';
 import type { Feed } from './plan-state.js';
+import { isFullByBytes, isStoppedByBytes } from './result-bytes.js';
 
 /** Results that a task may send ahead once it has sent some, as far as there is room. */
 export const MAX_CREDIT = 256;
@@ -10,7 +11,8 @@ export const MAX_CREDIT = 256;
  * given more credit. Tasks that will run again keep their room, unless they may have used it for a result.
  */
 export function resultRoom(feed: Feed): number {
-  const reserved = feed.isMultiResult ? 0 : feed.waitingRetry.size + feed.queue.returned;
+  if (isStoppedByBytes(feed)) return 0;
+  const reserved = feed.withheld + (feed.isMultiResult ? 0 : feed.waitingRetry.size + feed.queue.returned);
   return Math.max(0, feed.resultCapacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - reserved);
 }
 
@@ -22,6 +24,7 @@ export function resultRoomBehindHead(feed: Feed): number {
   const room = resultRoom(feed);
   const order = activeOrder(feed);
   if (!order) return room;
+  if (isFullByBytes(feed)) return 0;
   const several = order.inFlight.get(order.head)?.several;
   const left = several ? several.allowed - several.received : 0;
   const share = Math.min(MAX_CREDIT, Math.ceil(feed.resultCapacity / 4));

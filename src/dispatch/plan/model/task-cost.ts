@@ -1,5 +1,6 @@
 import { markForRanking } from './change-tracking.js';
 import type { Feed, PlanState } from './plan-state.js';
+import { resultsPerSlot } from './result-bytes.js';
 import { solverLedger } from './solver-ledger.js';
 
 /**
@@ -58,7 +59,7 @@ export function seedEstimate(state: PlanState, feed: Feed): void {
   feed.batch = Math.min(maxBatch(state, feed), minTasksPerMessage(feed.serviceMs));
 }
 
-/** Returns the largest batch size that is neither long to run nor long to send. */
+/** Returns the largest batch size that is neither long to run nor long to send, and whose results are not too large. */
 export function maxBatch(state: PlanState, feed: Feed): number {
   const { serviceMs = 0, sendMs = 0 } = feed;
   const target = state.canSeeRunning ? TARGET_MS : TARGET_NOT_REVOCABLE_MS;
@@ -66,7 +67,7 @@ export function maxBatch(state: PlanState, feed: Feed): number {
   // takes several times as long as the shortest trip.
   const { transitMs } = state;
   const fitting = Math.min((target + 5 * transitMs) / serviceMs, (MAX_SEND_MS + transitMs / 4) / sendMs);
-  return Math.floor(Math.min(MAX_BATCH, Math.max(1, fitting)));
+  return Math.floor(Math.min(MAX_BATCH, resultsPerSlot(feed), Math.max(1, fitting)));
 }
 
 /**

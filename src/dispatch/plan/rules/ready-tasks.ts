@@ -12,7 +12,10 @@ import { anyQueued } from '../model/running-totals.js';
 export function nextReadyTask(feed: Feed, room: number): Task | undefined {
   if (feed.queue.ready === 0 || (feed.isMultiResult && room === 0)) return undefined;
   const first = feed.queue.peek(room);
-  if (!first || !activeOrder(feed) || isHead(feed, first)) return first;
+  if (!first || isHead(feed, first)) return first;
+  // Spare workers are for the other streams.
+  if (feed.slots && feed.emittingTasks.size >= feed.slots) return undefined;
+  if (!activeOrder(feed)) return first;
   const others = resultRoomBehindHead(feed);
   return others === 0 ? undefined : feed.queue.peek(others);
 }

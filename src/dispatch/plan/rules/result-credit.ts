@@ -3,6 +3,7 @@ import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markFeedChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
+import { resultsPerSlot } from '../model/result-bytes.js';
 import { MAX_CREDIT, resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { hasFreeSlot } from '../model/running-totals.js';
 
@@ -19,7 +20,8 @@ export function grantResultCredit(feed: Feed, worker: WorkerLedger, first: Lease
   const order = activeOrder(feed);
   const startsWithHead = isHead(feed, tasks[0] as Task);
   const extra = Math.floor((startsWithHead ? resultRoom(feed) : resultRoomBehindHead(feed)) / (2 * tasks.length));
-  const allowed = 1 + Math.max(0, Math.min(INITIAL_CREDIT - 1, extra));
+  const allowed =
+    1 + Math.max(0, Math.min(INITIAL_CREDIT - 1, Math.floor(resultsPerSlot(feed) / tasks.length) - 1, extra));
   feed.outstandingResultCredit += (allowed - 1) * tasks.length;
   for (const [i, task] of tasks.entries()) {
     const delivered = feed.rerun === 'repeat' ? 0 : (task.several?.delivered ?? 0);
@@ -59,6 +61,8 @@ export function topUpResultCredit(state: PlanState, commands: Command[]): readon
   return feedsWithRoom ?? NO_FEEDS;
 }
 
+const maxCredit = (feed: Feed): number => Math.min(MAX_CREDIT, resultsPerSlot(feed));
+
 const NO_FEEDS: readonly Feed[] = [];
 
 /**
@@ -87,7 +91,7 @@ function topUpHead(feed: Feed, commands: Command[]): void {
   const head = order?.inFlight.get(order.head);
   if (!head?.several || !feed.emittingTasks.has(head)) return;
   const left = head.several.allowed - head.several.received;
-  const count = Math.min(MAX_CREDIT - left, resultRoom(feed));
+  const count = Math.min(maxCredit(feed) - left, resultRoom(feed));
   if (left <= INITIAL_CREDIT / 2 && count > 0 && count >= left) sendCredit(feed, head.several, count, commands);
 }
 
@@ -103,10 +107,10 @@ function topUpOthers(feed: Feed, newTasks: number, commands: Command[]): void {
     // The task may end before it needs more.
     if (left > INITIAL_CREDIT / 2) continue;
     const count = Math.min(
-      MAX_CREDIT - left,
+      maxCredit(feed) - left,
       Math.ceil(resultRoomBehindHead(feed) / (feed.emittingTasks.size + newTasks)),
     );
-    if (count <= 0) return;
+    if (count <= 0 && left < maxCredit(feed)) return;
     // Smaller grants would cost a message for nearly every result. A task without any credit gets what there is.
     if (count < left) continue;
     sendCredit(feed, several, count, commands);

@@ -1,0 +1,153 @@
+import { type InteropObservable, type Observable, type OperatorFunction, type Subscriber, tap } from 'rxjs';
+import { captureContext } from '#platform';
+import { PausableObservable } from '../compose/pausable-observable.js';
+import type { OpenSource, Source } from '../contract/source.js';
+import { isThenable } from '../interop/is-thenable.js';
+import { Outlet } from '../interop/pause.js';
+import { callable, checkAll, flag, or, whole } from '../options/option-rules.js';
+import { EMPTY_SOURCE } from '../source/failed-source.js';
+import { fromObservable } from '../source/from-observable.js';
+import { Pump } from '../source/pump.js';
+import { isAnyObservable } from '../source/to-rxjs-observable.js';
+
+/** Options of `mapAsync`. An option that is `undefined` has its default. */
+export interface MapAsyncOptions {
+  /** Maximum number of calls that run or whose results wait to be emitted, a whole number from 1. Default 1. */
+  readonly concurrency?: number | undefined;
+  /** Whether results are emitted in the order of their values. Default false: they are emitted as the calls finish. */
+  readonly ordered?: boolean | undefined;
+}
+
+/** What a call of `mapAsync` gets beside its value. */
+export interface MapAsyncContext {
+  /** Aborted if the subscriber leaves or the pipe fails before the call has finished. */
+  readonly signal: AbortSignal;
+  /** Number of the value, from 0. */
+  readonly index: number;
+}
+
+/**
+ * Returns an operator that calls an asynchronous function for each value, on this thread. It is the `concatMap` and
+ * `mergeMap` that pause their source instead of collecting its values. The name and the idea are from Akka Streams.
+ *
+ * **Backpressure** While `concurrency` calls are under way and 16 values or 1 MiB wait, it pauses the stages before it.
+ * Later stages can pause it in turn. A source that cannot be paused may be 256 MiB ahead; then the pipe fails with an
+ * `OverflowError`. For another policy, write `pullFrom(source$, { overflow })`.
+ *
+ * **Errors** As in `mergeMap`, the first error of the source or of a call ends the pipe at once.
+ *
+ * **Cancellation** Unsubscribing drops the waiting values and aborts the signals of the calls under way.
+ *
+ * @typeParam T - value.
+ * @typeParam R - result.
+ * @param project - returns a result, a promise of one, or an Observable of any number of them. An array is one result.
+ * @returns an operator. The Observable that it returns is a `PausableObservable`, and cold if its source is.
+ * @throws OptionError: `project` is no function, or an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../docs/snippets/guides/whole-pipe.ts}
+ */
+export function mapAsync<T, R>(
+  project: (value: T, context: MapAsyncContext) => Observable<R> | InteropObservable<R> | PromiseLike<R> | R,
+  options?: MapAsyncOptions,
+): OperatorFunction<T, R> {
+  callable()(project, 'the first argument of mapAsync');
+  const { concurrency, ordered } = checkAll(options, { concurrency: or(whole(1), 1), ordered: or(flag, false) });
+  return (source$) => new PausableObservable((subscriber) => run(source$, subscriber, project, concurrency, ordered));
+}
+
+function run<T, R>(
+  source$: Observable<T>,
+  subscriber: Subscriber<R>,
+  project: (value: T, context: MapAsyncContext) => unknown,
+  concurrency: number,
+  ordered: boolean,
+): void {
+  const inContext = captureContext();
+  const outlet = new Outlet();
+  /** The calls under way, in the order of their values, each with what aborts it. */
+  const calls = new Map<Pump<R>, () => void>();
+  let source: Source | undefined;
+  let index = 0;
+  let isAtEnd = false;
+  let isAdvancing = false;
+  const error = (thrown: unknown): void => inContext(() => subscriber.error(thrown));
+
+  /** Lets the calls emit whose turn it is, and completes after the last. */
+  const advance = (): void => {
+    if (isAdvancing) return;
+    isAdvancing = true;
+    for (const call of ordered ? calls.keys() : []) {
+      call.start();
+      if (calls.has(call)) break;
+    }
+    isAdvancing = false;
+    if (isAtEnd && calls.size === 0) inContext(() => subscriber.complete());
+  };
+  const begin = (value: T): void => {
+    const complete = (): void => {
+      calls.delete(call);
+      source?.request(1);
+      advance();
+    };
+    const call = new Pump<R>(outlet, { next: (result) => subscriber.next(result), error, complete }, inContext);
+    // Node makes the signal, which is costly, only when it is read.
+    const aborter = new AbortController();
+    const context = {
+      index: index++,
+      get signal() {
+        return aborter.signal;
+      },
+    };
+    calls.set(call, () => aborter.abort());
+    try {
+      call.open(resultsOf<R>(project(value, context)));
+    } catch (thrown) {
+      return error(thrown);
+    }
+    if (ordered) advance();
+    else call.start();
+  };
+
+  subscriber.add(() => {
+    source?.close();
+    for (const [call, abort] of calls) {
+      call.close();
+      abort();
+    }
+  });
+  subscriber.add(outlet.connect(subscriber));
+  outlet.onResume = () => {
+    for (const call of [...calls.keys()]) call.run();
+  };
+  source = fromObservable(source$.pipe(tap({ error })), undefined)(
+    {
+      next: (values) =>
+        inContext(() => {
+          for (const value of values) if (!subscriber.closed) begin(value);
+        }),
+      end() {
+        isAtEnd = true;
+        advance();
+      },
+      fail: error,
+    },
+    { stage: { outlet, cancel: error } },
+  );
+  if (subscriber.closed) source.close();
+  else source.request(concurrency);
+}
+
+/** Makes a source of what a call has returned. */
+function resultsOf<R>(returned: unknown): OpenSource<R> {
+  if (typeof returned === 'object' && returned && isAnyObservable(returned))
+    return fromObservable(returned as Observable<R>, undefined);
+  return (sink) => {
+    const settle = (result: unknown): void => {
+      sink.next([result as R]);
+      sink.end();
+    };
+    if (isThenable(returned)) Promise.resolve(returned).then(settle, (thrown) => sink.fail(thrown));
+    else settle(returned);
+    return EMPTY_SOURCE;
+  };
+}

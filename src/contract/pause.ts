@@ -1,0 +1,19 @@
+// How two stages of a pipe talk. They may be of different copies of the package, so a change needs new symbols in
+// interop/pause.ts.
+
+/** The output of a stage, which later stages can pause. */
+export interface Pausable {
+  /** The inputs that have paused it. It emits nothing while there is one. */
+  readonly pausedBy: Set<Pauser>;
+  resumeFor(pauser: Pauser): void;
+  /** Calls `work` when the values that are being emitted together have all been emitted. */
+  afterBatch(work: () => void): void;
+}
+
+/** The input of a stage, which pauses what feeds it while it is full. */
+export interface Pauser {
+  /** The output of the same stage. While that is paused, this input may stay full. */
+  readonly outlet: Pausable | undefined;
+  /** Pauses an output if this input is full, unless the input waits for that output. */
+  pauseIfFull(outlet: Pausable): void;
+}

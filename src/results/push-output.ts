@@ -1,0 +1,88 @@
+import { ArrayQueue } from '../collections/array-queue.js';
+import type { Consumer, InContext, SinkEvents, ValueOutput } from './result-sink.js';
+
+/**
+ * Passes each value to the consumer of an Observable. While a later stage has paused the stream, values wait here, and
+ * count against `resultCapacity` and `resultBytes`.
+ */
+export class PushOutput implements ValueOutput {
+  /** The events for the sinks before this output: the stream is drained only when no value waits here. */
+  readonly events: SinkEvents;
+  private readonly consumer: Consumer<unknown>;
+  private readonly outer: SinkEvents;
+  private readonly waiting = new ArrayQueue<unknown>();
+  /** Room that was taken away by values which went past a pause. */
+  private owed = 0;
+  private isFlushing = false;
+  private isOver = false;
+  private hasDropped = false;
+
+  constructor(consumer: Consumer<unknown>, inContext: InContext, events: SinkEvents) {
+    this.consumer = consumer;
+    this.outer = events;
+    this.events = {
+      consumed: (count) => events.consumed(count),
+      fatal: (error) => events.fatal(error),
+      failed: (error) => events.failed(error),
+      drained: () => {
+        this.isOver = true;
+        if (this.waiting.size === 0 && !this.isFlushing) events.drained();
+      },
+    };
+    const { outlet } = consumer;
+    if (!outlet) return;
+    outlet.onResume = () => this.flush(inContext);
+    outlet.onFail = () => {
+      // Later stages drop their values when the error arrives. The next run must still have these.
+      this.hasDropped ||= consumer.keep !== undefined && this.waiting.size > 0;
+      this.flush(inContext);
+    };
+  }
+
+  get closed(): boolean {
+    return this.hasDropped || this.consumer.closed;
+  }
+
+  emit(value: unknown): number {
+    const { consumer, waiting } = this;
+    if (waiting.size > 0 || consumer.outlet?.isPaused) {
+      waiting.push(consumer.keep ? consumer.keep(value) : value);
+      return 0;
+    }
+    this.pass(value);
+    return 1;
+  }
+
+  /** Emits a value that is no result and must not wait. In a pause it takes room, or such values would have no bound. */
+  emitNow(value: unknown): void {
+    this.pass(value);
+    if (!this.consumer.outlet?.isPaused) return;
+    this.owed++;
+    this.outer.consumed(-1);
+  }
+
+  private pass(value: unknown): void {
+    this.consumer.next(value);
+    this.consumer.outlet?.emitted();
+  }
+
+  private flush(inContext: InContext): void {
+    const { waiting, consumer } = this;
+    if (this.isFlushing || waiting.size + this.owed === 0) return;
+    let taken = this.owed;
+    let isEmptied = false;
+    this.owed = 0;
+    inContext(() => {
+      this.isFlushing = true;
+      const hadValues = waiting.size > 0;
+      for (; waiting.size > 0 && !consumer.outlet?.isPaused; taken++) {
+        const value = waiting.take();
+        if (!this.closed) this.pass(value);
+      }
+      this.isFlushing = false;
+      isEmptied = hadValues && waiting.size === 0;
+    });
+    this.outer.consumed(taken);
+    if (isEmptied && this.isOver && waiting.size === 0) this.outer.drained();
+  }
+}
