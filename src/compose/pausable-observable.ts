@@ -39,14 +39,17 @@ const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
       if (count > 0) source.request(count);
     };
     const output = pullBuffer(consumer, { consumed }, 1);
-    const source = fromObservable(
-      values$,
-      undefined,
-    )({
-      next: ([value]) => consumed(output.emit(value)),
-      end: () => ended(undefined),
-      fail: (error) => ended({ error }),
-    });
+    const fail = (error: unknown): void => ended({ error });
+    const stage = {
+      get outlet() {
+        return consumer.outlet;
+      },
+      cancel: fail,
+    };
+    const source = fromObservable(values$, undefined)(
+      { next: ([value]) => consumed(output.emit(value)), end: () => ended(undefined), fail },
+      { stage },
+    );
     source.request(1);
     const close = (): void => {
       source.close();

@@ -5,6 +5,8 @@
 export interface Pausable {
   /** The inputs that have paused it. It emits nothing while there is one. */
   readonly pausedBy: Set<Pauser>;
+  /** The relay that the value which is being emitted has passed last. It is paused as well. */
+  via: Pausable | undefined;
   resumeFor(pauser: Pauser): void;
   /** Calls `work` when the values that are being emitted together have all been emitted. */
   afterBatch(work: () => void): void;

@@ -80,8 +80,10 @@ export interface EventLoop {
 
 /** The stage of a pipe that a source feeds. */
 export interface Stage {
-  /** Undefined if its results are not emitted by an Observable. */
+  /** Its own outlet, or that of the stage which iterates over its results. Undefined if there is none so far. */
   readonly outlet: Pausable | undefined;
+  /** Values that an earlier stage emits together should be delivered together. */
+  readonly takesBatches?: boolean;
   /** Ends the stage at once with an error. */
   cancel(reason: unknown): void;
 }

@@ -138,6 +138,8 @@ export class Dispatcher {
     const { held, config, current } = this;
     const before = held.count;
     held.update(current);
+    const holder = held.newHolder(current);
+    if (holder !== undefined) return this.apply({ type: 'holds-pool', feed: holder });
     const { count, isStarving } = held;
     config.setWantedWorkers(Math.max(wantedWorkers(current), isStarving ? count + 1 : 0));
     if (count + before === 0) return;

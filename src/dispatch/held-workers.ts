@@ -35,6 +35,11 @@ export class HeldWorkers {
     if (this.waiting.length > 0) this.countWorkers(state);
   }
 
+  /** Returns a feed that holds workers which others need, and is not known for that yet. */
+  newHolder({ feeds }: PlanState): FeedId | undefined {
+    return this.isStarving ? this.waiting.find(({ feed }) => feeds.get(feed)?.hasHeldPool === false)?.feed : undefined;
+  }
+
   /** Says which streams hold the pool, and what to do. */
   describe({ feeds }: PlanState): string {
     const streams = [...new Map(this.waiting.map((task) => [task.feed, task])).values()];

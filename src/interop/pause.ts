@@ -1,10 +1,12 @@
 import type { Pausable, Pauser } from '../contract/pause.js';
+import type { Stage } from '../contract/source.js';
 
 // RxJS has no backpressure, so stages must find each other across operators that know nothing of them:
 // 1. An outlet follows the `destination` of its subscriber to the next inlet. That ends at a Subject, as in `share`.
 // 2. An inlet that gets a value asks which outlet is emitting. That ends at an operator that emits later, as `delay` does.
 // 3. For a Subject with such an operator behind it, a full inlet asks the same where values enter its subscription.
-// The first and third use internals of RxJS 7. Without those the second is left, and the limit for sources that cannot wait.
+// 4. For a Subject with such an operator before it, the subscriber that feeds the Subject becomes a stage: a relay.
+// All but the second use internals of RxJS 7. Without those the second is left, and the limit for sources that cannot wait.
 
 /** On a subscriber: its inlet. */
 const INLET = Symbol.for('rearguard.inlet');
@@ -42,9 +44,27 @@ function setEmitting(outlet: Pausable | undefined): void {
   else Reflect.deleteProperty(globalThis, EMITTING);
 }
 
+/** Only during a call of `readFor`. */
+let reading: Pausable | undefined;
+
+/** Returns the outlet of the stage whose read of an async iterable has led to this call, if there is one. */
+export const readingOutlet = (): Pausable | undefined => reading;
+
+/** Runs `read` for the stage with this outlet. If it reads the results of a pool, that pool waits for the outlet. */
+export function readFor<V>(outlet: Pausable | undefined, read: () => V): V {
+  const outer = reading;
+  reading = outlet;
+  try {
+    return read();
+  } finally {
+    reading = outer;
+  }
+}
+
 /** The output of a stage. It is paused while one of the stages that it feeds is full. */
 export class Outlet implements Pausable {
   readonly pausedBy: Set<Pauser> = new Set();
+  via: Pausable | undefined;
   /** Called when the last pause has ended. */
   onResume: (() => void) | undefined;
   /** Called by `fail`. */
@@ -60,9 +80,10 @@ export class Outlet implements Pausable {
 
   /** Looks for the next stage behind a subscriber. Returns the function that forgets it. */
   connect(subscriber: object): () => void {
-    let link = subscriber as Link | null | undefined;
-    while (link && !link[INLET]) link = link.destination;
-    const inlet = link?.[INLET];
+    let last = subscriber as Link;
+    while (!last[INLET] && last.destination?.destination) last = last.destination;
+    if (last !== subscriber) last[INLET] ??= relay(last);
+    const inlet = last[INLET];
     if (!inlet) return () => undefined;
     (subscriber as Link)[WATCHED] = true;
     this.inlets = [...this.inlets, inlet];
@@ -108,14 +129,19 @@ export class Outlet implements Pausable {
 
 /** The input of a stage. While it is full, it pauses each outlet that sends it a value. */
 export class Inlet implements Pauser {
-  readonly outlet: Pausable | undefined;
+  private readonly stage: Pick<Stage, 'outlet'> | undefined;
   private readonly paused = new Set<Pausable>();
   private subscriber: Link | undefined;
   /** Number of values since the inlet became full, with the one that filled it. */
   private excess = 0;
 
-  constructor(outlet: Pausable | undefined) {
-    this.outlet = outlet;
+  constructor(stage: Pick<Stage, 'outlet'> | undefined, subscriber?: object) {
+    this.stage = stage;
+    this.subscriber = subscriber as Link | undefined;
+  }
+
+  get outlet(): Pausable | undefined {
+    return this.stage?.outlet;
   }
 
   get isFull(): boolean {
@@ -155,7 +181,9 @@ export class Inlet implements Pauser {
 
   private pauseEmitting(): void {
     const outlet = this.isFull && emittingOutlet();
-    if (outlet) this.pauseIfFull(outlet);
+    if (!outlet) return;
+    this.pauseIfFull(outlet);
+    if (outlet.via) this.pauseIfFull(outlet.via);
   }
 
   /** Finds the subscribers that begin the chains which end in this one, and listens to them. */
@@ -170,6 +198,25 @@ export class Inlet implements Pauser {
       this.pauseEmitting();
     };
   }
+}
+
+/** Makes the last subscriber of a chain a stage that holds nothing: if it is paused, it pauses all that feed it. */
+function relay(last: Link): Inlet {
+  const outlet = new Outlet();
+  const inlet = new Inlet({ outlet }, last);
+  const { next } = last;
+  outlet.onResume = () => inlet.release();
+  last.next = (value) => {
+    const emitting = emittingOutlet();
+    if (emitting) {
+      const { via } = emitting;
+      emitting.via = outlet;
+      next.call(last, value);
+      emitting.via = via;
+    } else outlet.batch(() => next.call(last, value));
+    if (outlet.isPaused) inlet.fill();
+  };
+  return inlet;
 }
 
 /** Whether an inlet cannot be emptied while `target` is paused, because results are fed back into the pipe. */

@@ -87,7 +87,11 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   }
 
   get outlet(): Stage['outlet'] {
-    return this.request.outlet;
+    return this.request.outlet ?? this.request.reader?.outlet;
+  }
+
+  get takesBatches(): boolean {
+    return true;
   }
 
   get released(): Promise<void> | undefined {

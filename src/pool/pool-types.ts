@@ -11,7 +11,7 @@ import type { Crew } from '../crew/crew.js';
 import type { Outlet } from '../interop/pause.js';
 import type { CheckedWindow } from '../options/window-option-rules.js';
 import type { Call } from '../results/promise-sink.js';
-import type { InContext, ResultSink, SinkEvents } from '../results/result-sink.js';
+import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 import type { EarlyEnd } from './incomplete-stream-error.js';
 
 /**
@@ -34,6 +34,8 @@ export interface FeedRequest {
   readonly adopt?: ((task: Task) => void) | undefined;
   /** Where later stages pause the results. Absent if they are not emitted by an Observable. */
   readonly outlet?: Outlet | undefined;
+  /** Present if the results are iterated over. */
+  readonly reader?: PullingConsumer | undefined;
   readonly resultCapacity: number;
   readonly resultBytes?: number | undefined;
   readonly growsWithSlots?: boolean | undefined;

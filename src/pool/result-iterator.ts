@@ -1,4 +1,5 @@
 import { captureContext } from '#platform';
+import { readingOutlet } from '../interop/pause.js';
 import type { InContext, PullingConsumer, ResultBuffer } from '../results/result-sink.js';
 import type { Ending, FeedHandle } from './pool-types.js';
 
@@ -37,6 +38,13 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
   /** Callbacks to run once the stream is over. */
   private readonly onOver: (() => void)[] = [];
   private readonly pendingNext: PendingNext<R>[] = [];
+  private readonly consumer = {
+    outlet: undefined as PullingConsumer['outlet'],
+    attach: (buffer: ResultBuffer): void => {
+      this.buffer = buffer;
+    },
+    arrived: (): void => this.settlePending(),
+  };
 
   /**
    * `inContext` is the async context in which the stream starts and runs. Default: the context of the first `next()`.
@@ -50,21 +58,13 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
   begin(): void {
     if (this.hasBegun) return;
     this.hasBegun = true;
-    this.handle = this.beginStream(
-      {
-        attach: (buffer) => {
-          this.buffer = buffer;
-        },
-        arrived: () => this.settlePending(),
-      },
-      this.inContext ?? captureContext(),
-      (ending) => this.ended(ending),
-    );
+    this.handle = this.beginStream(this.consumer, this.inContext ?? captureContext(), (ending) => this.ended(ending));
     // The consumer may have left while the stream was starting.
     if (this.leaveReason) this.handle?.abandon(this.leaveReason.reason);
   }
 
   next(): Promise<IteratorResult<R, undefined>> {
+    this.consumer.outlet ??= readingOutlet();
     return new Promise((resolve, reject) => {
       this.pendingNext.push({ resolve, reject });
       if (!this.leaveReason) this.begin();

@@ -1,4 +1,5 @@
 import type { FailedAttempt } from '../contract/outcome.js';
+import type { Pausable } from '../contract/pause.js';
 import type { Task, WorkerId } from '../contract/task.js';
 import type { Outlet } from '../interop/pause.js';
 
@@ -61,6 +62,8 @@ export interface Consumer<V> {
 
 /** A consumer that takes results when it is ready for them, such as an iteration. */
 export interface PullingConsumer {
+  /** The outlet of the stage that the loop belongs to, once that is known. */
+  readonly outlet?: Pausable | undefined;
   /** Receives the buffer from which results are taken. Called once, while the buffer is empty. */
   attach(buffer: ResultBuffer): void;
   /** One more result is in the buffer. */

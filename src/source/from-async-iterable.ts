@@ -1,5 +1,6 @@
-import type { OpenSource, Source, SourceSink } from '../contract/source.js';
+import type { OpenSource, Source, SourceSink, Stage } from '../contract/source.js';
 import { iteratorFrom, readStep } from '../interop/iterator-protocol.js';
+import { readFor } from '../interop/pause.js';
 import { failedSource } from './failed-source.js';
 import { readOnce } from './refuse-second-read.js';
 import { reportUnhandled } from './report-unhandled.js';
@@ -14,10 +15,10 @@ import { reportUnhandled } from './report-unhandled.js';
  * one. An error of `return()` is reported as unhandled.
  */
 export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> {
-  return (sink) => {
+  return (sink, { stage } = {}) => {
     try {
       const iterator = iteratorFrom(iterable[Symbol.asyncIterator]());
-      return readOnce(iterator, () => new AsyncIteratorSource(iterator, sink));
+      return readOnce(iterator, () => new AsyncIteratorSource(iterator, sink, stage));
     } catch (error) {
       return failedSource(sink, error);
     }
@@ -29,11 +30,13 @@ class AsyncIteratorSource<T> implements Source {
   released: Promise<void> | undefined;
   private readonly iterator: AsyncIterator<T>;
   private readonly sink: SourceSink<T>;
+  private readonly stage: Stage | undefined;
   private open = true;
   private pending = false;
   private credits = 0;
 
-  constructor(iterator: AsyncIterator<T>, sink: SourceSink<T>) {
+  constructor(iterator: AsyncIterator<T>, sink: SourceSink<T>, stage: Stage | undefined) {
+    this.stage = stage;
     this.iterator = iterator;
     this.sink = sink;
   }
@@ -66,7 +69,7 @@ class AsyncIteratorSource<T> implements Source {
 
   // Async, so that an iterator that throws is treated like one that rejects.
   private async step(): Promise<IteratorResult<T>> {
-    return readStep(await this.iterator.next());
+    return readStep(await readFor(this.stage?.outlet, () => this.iterator.next()));
   }
 
   private async release(): Promise<void> {

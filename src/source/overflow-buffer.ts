@@ -53,7 +53,7 @@ export class OverflowBuffer<T> {
   constructor(sink: SourceSink<T>, pusher: Pusher) {
     this.sink = sink;
     this.pusher = pusher;
-    this.inlet = new Inlet(pusher.stage?.outlet);
+    this.inlet = new Inlet(pusher.stage);
     const { strategy, limit = Infinity, bytes = DEFAULT_BYTES } = pusher.overflow ?? {};
     this.limit = strategy === 'buffer' ? Infinity : limit;
     this.maxBytes = strategy === 'buffer' ? Infinity : bytes;
@@ -98,6 +98,7 @@ export class OverflowBuffer<T> {
   }
 
   close(): void {
+    if (this.isCollecting) this.flush();
     if (this.closed) return;
     this.closed = true;
     this.waiting.clear();
@@ -160,7 +161,7 @@ export class OverflowBuffer<T> {
 
   /** Delivers small values together with the others of their batch: each delivery costs a plan and a message. */
   private flushWithBatch(value: T): void {
-    const outlet = this.delivering ? undefined : emittingOutlet();
+    const outlet = this.pusher.stage?.takesBatches && !this.delivering && emittingOutlet();
     if (!outlet || estimateBytes(value) > SMALL_TASK_BYTES) return this.flush();
     this.isCollecting = true;
     outlet.afterBatch(() => {

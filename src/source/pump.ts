@@ -92,7 +92,7 @@ export class Pump<T> implements SourceSink<T> {
         this.observer.next(values.take());
         outlet.emitted();
         // An endless source must not keep timers and workers from being heard.
-        if (this.slice.count()) this.requestLater(page);
+        if (!source?.isPushed && this.slice.count()) this.requestLater(page);
       } else if (this.ending || this.cancelYield || this.credits >= page) return;
       // A page may arrive value by value, and may be short.
       else if (page > 1) this.requestLater(page);

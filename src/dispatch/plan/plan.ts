@@ -145,6 +145,11 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
       if (feed) feed.withheld = event.count;
       return;
     }
+    case 'holds-pool': {
+      const feed = changeFeed(state, event.feed);
+      if (feed) feed.hasHeldPool = true;
+      return;
+    }
     case 'given-up':
       return cancelNotStarted(state, event.reason, commands);
     case 'paused':

@@ -19,7 +19,7 @@ const aborting = (make: (signal: AbortSignal) => Observable<string>): Observable
 
 describe.each(WAYS)('more than %s can take', (_, solve) => {
   it.each<[string, Overflow | undefined, string, string]>([
-    ['waits: there is room for 65,536 of them', undefined, '         ---a--b--c--d--(e|)', '^------!'],
+    ['waits: there is room for 256 MiB of them', undefined, '         ---a--b--c--d--(e|)', '^------!'],
     ['waits: without a limit', { strategy: 'buffer' }, '                 ---a--b--c--d--(e|)', '^------!'],
     ['errors after what was accepted', { strategy: 'error', limit: 1 }, '    ---a--b--(c#)', '(^!)'],
     ['errors with no room at all', { strategy: 'error', limit: 0 }, '        ---a--(b#)', '(^!)'],

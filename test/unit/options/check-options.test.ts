@@ -44,6 +44,7 @@ const throwing = (name: string) =>
 
 const POOL_DEFAULTS = {
   size: { min: 4, max: 4 },
+  spareWorkers: 16,
   concurrency: 1,
   queueCapacity: 1024,
   queueBytes: undefined,
@@ -72,8 +73,9 @@ const SOLVE_DEFAULTS = {
   deadLetters: undefined,
   processResult: undefined,
   resultCapacity: 1024,
+  resultBytes: 64 * 2 ** 20,
   transferTask: undefined,
-  overflow: { strategy: 'error', limit: 65_536 },
+  overflow: { strategy: 'error', bytes: undefined, limit: undefined },
   signal: undefined,
   total: undefined,
   maxAttempts: 3,
@@ -124,6 +126,7 @@ describe('good options', () => {
   test('all options of a pool come back as given', () => {
     const given = {
       size: { min: 1, max: 2 },
+      spareWorkers: 0,
       concurrency: 2,
       queueCapacity: 1,
       queueBytes: 1,
@@ -156,8 +159,9 @@ describe('good options', () => {
       deadLetters: { next() {} },
       processResult: async () => {},
       resultCapacity: 1,
+      resultBytes: 1,
       transferTask: () => [],
-      overflow: { strategy: 'drop-oldest', limit: 0 },
+      overflow: { strategy: 'drop-oldest', bytes: 1, limit: 0 },
       signal: AbortSignal.abort(),
       total: 12,
       maxAttempts: 1,
@@ -185,12 +189,8 @@ describe('good options', () => {
     expect(solve({ deadLetters }).deadLetters).toBe(deadLetters);
   });
 
-  test('an overflow without a limit has the default limit, and buffer has none', () => {
-    expect(solve({ overflow: { strategy: 'drop-newest' } }).overflow).toStrictEqual({
-      strategy: 'drop-newest',
-      limit: 65_536,
-    });
-    expect(solve({ overflow: { strategy: 'buffer' } }).overflow).toStrictEqual({ strategy: 'buffer', limit: Infinity });
+  test('an overflow without a strategy is an error', () => {
+    expect(solve({ overflow: { bytes: 5 } }).overflow).toStrictEqual({ strategy: 'error', bytes: 5, limit: undefined });
   });
 
   test('a retry without delay and when is at once and always', () => {
@@ -231,9 +231,9 @@ const DELAY =
   'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, concurrency, queueCapacity, queueBytes, batch, window, rate, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
+  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -260,6 +260,7 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
       'size.max must be a whole number from 1: got Infinity',
     ],
     [{ size: { min: 1, maxx: 2 } }, 'size.maxx', 'unknown option "size.maxx": did you mean "size.max"?'],
+    [{ spareWorkers: -1 }, 'spareWorkers', 'spareWorkers must be a whole number from 0: got -1'],
     [{ concurrency: 0 }, 'concurrency', 'concurrency must be a whole number from 1: got 0'],
     [
       { concurrency: Number.POSITIVE_INFINITY },
@@ -388,7 +389,16 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     [{ maxAttempts: 0 }, 'maxAttempts', 'maxAttempts must be a whole number from 1: got 0'],
     [{ maxAttempts: 10n }, 'maxAttempts', 'maxAttempts must be a whole number from 1: got 10n'],
     [{ overflow: 'buffer' }, 'overflow', 'overflow must be an object: got "buffer"'],
-    [{ overflow: {} }, 'overflow.strategy', `${STRATEGY} undefined`],
+    [
+      { overflow: { bytes: 0 } },
+      'overflow.bytes',
+      'overflow.bytes must be a whole number of bytes from 1, or Infinity: got 0',
+    ],
+    [
+      { resultBytes: '1MB' },
+      'resultBytes',
+      'resultBytes must be a whole number of bytes from 1, or Infinity: got "1MB"',
+    ],
     [{ overflow: { strategy: 'drop' } }, 'overflow.strategy', `${STRATEGY} "drop"`],
     [
       { overflow: { strategy: 'error', limit: -1 } },

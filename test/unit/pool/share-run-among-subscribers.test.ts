@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { FeedHandle, PoolCore } from '../../../src/pool/pool-types.js';
 import { SharedMissionRun } from '../../../src/pool/share-run-among-subscribers.js';
 import { expectConservation, latest } from '../../support/mission.js';
+import { waitUntil } from '../../support/wait-for.js';
 
 const double = inlineWorker((n: number) => n * 2);
 const patient = inlineWorker(
@@ -21,6 +22,8 @@ describe('terminate() of a mission', () => {
         error: (error) => log.push(`${name} ${error}, all stopped: ${latest(pool$.quorum$).allStopped}`),
       });
     }
+    // A busy machine may use up the time for pulling after the first task.
+    await waitUntil(() => latest(pool$.status$).pulled === 3);
     await pool$.terminate('enough');
     expect(log).toEqual(['one enough, all stopped: true', 'two enough, all stopped: true']);
     const status = latest(pool$.status$);

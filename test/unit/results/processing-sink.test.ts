@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/contract/task.js';
 import { type Processing, processingSink } from '../../../src/results/processing-sink.js';
-import { PushOutput } from '../../../src/results/value-sink.js';
+import { PushOutput } from '../../../src/results/push-output.js';
 import { runs } from '../../support/property-runs.js';
 import { failed, give, Heard, NO, recordingSink, tasks } from './sink-recorder.js';
 
@@ -28,7 +28,11 @@ class Desk {
   }
 
   get sink() {
-    const exit = new PushOutput({ closed: false, next: (value) => this.emitted.push(value) });
+    const exit = new PushOutput(
+      { closed: false, next: (value) => this.emitted.push(value) },
+      (work) => work(),
+      this.heard,
+    );
     const sink = processingSink(this.processing, this.inner, exit, (work) => work(), this.heard);
     Object.defineProperty(this, 'sink', { value: sink });
     return sink;

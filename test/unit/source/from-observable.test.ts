@@ -204,17 +204,35 @@ describe('overflow', () => {
     return run;
   };
 
-  it('is an error at 65,536 waiting values if nothing is said', () => {
-    expect(push(65_536, undefined).ending).toBeUndefined();
-    const run = push(65_537, undefined);
-    run.request(100_000);
-    expect(run.delivered).toBe(65_536);
+  it('is an error at 256 MiB if nothing is said, at once, and names pullFrom', () => {
+    const subject = new Subject<Uint8Array>();
+    const run = record(fromObservable(subject, undefined));
+    const large = new Uint8Array(2 ** 20);
+    for (let n = 0; n < 256; n++) subject.next(large);
+    expect(run.ending).toBeUndefined();
+    subject.next(large);
+    expect(subject.observed).toBe(false);
+    expect(run.delivered).toBe(0);
     expect(run.error).toBeInstanceOf(OverflowError);
-    expect(run.error).toMatchObject({
-      limit: 65_536,
-      message:
-        'the scheduler is ahead by 65,536 tasks (overflow.limit): raise it, choose another overflow.strategy, or use fromDemand',
-    });
+    expect(run.error).toMatchObject({ limit: 2 ** 28, message: expect.stringMatching(/256 MiB.*pullFrom/) });
+  });
+
+  it('counts only the bytes of values that still wait', () => {
+    const subject = new Subject<string>();
+    const run = record(fromObservable(subject, { bytes: 10_000 }));
+    for (let round = 0; round < 100; round++) {
+      for (let n = 0; n < 5; n++) subject.next('x'.repeat(1000));
+      run.request(round === 0 ? 2 : 5);
+    }
+    expect(run.ending).toBeUndefined();
+  });
+
+  it('drops the oldest values by their bytes too', () => {
+    const subject = new Subject<string>();
+    const run = record(fromObservable(subject, { strategy: 'drop-oldest', bytes: 3000 }));
+    for (const letter of 'abcdefg') subject.next(letter.repeat(1000));
+    run.request(100);
+    expect(run.values.map((task) => task[0]).join('')).toBe('efg');
   });
 
   it('error: what was accepted is delivered first, and the Observable is left at once', () => {

@@ -95,6 +95,7 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     unconsumed: 0,
     withheld: 0,
     resultSize: 0,
+    hasHeldPool: false,
     isPaged: false,
     isMultiResult: false,
     emittingTasks: new Set(),

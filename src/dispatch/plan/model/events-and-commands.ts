@@ -87,6 +87,8 @@ export type PlanEvent =
   | { readonly type: 'consumed'; readonly feed: FeedId; readonly count: number }
   /** From now on, so much of the room for results is not to be used. */
   | { readonly type: 'withheld'; readonly feed: FeedId; readonly count: number }
+  /** Tasks of the feed wait for their consumer, and others find no worker. */
+  | { readonly type: 'holds-pool'; readonly feed: FeedId }
   | { readonly type: 'retries-due'; readonly tasks: readonly Task[] }
   | { readonly type: 'worker-ready'; readonly worker: WorkerId; readonly labels?: readonly string[] | undefined }
   | {

@@ -92,6 +92,8 @@ export interface Feed extends FeedConfig {
   withheld: number;
   /** Recent estimate of the size of a result; 0 while nothing is known. */
   resultSize: number;
+  /** Its tasks have kept workers from other tasks while they waited for their consumer. */
+  hasHeldPool: boolean;
   /** The source is asked for pages of tasks. */
   isPaged: boolean;
   /** A task of the feed was seen to give several results. */

@@ -14,7 +14,7 @@ export function nextReadyTask(feed: Feed, room: number): Task | undefined {
   const first = feed.queue.peek(room);
   if (!first || isHead(feed, first)) return first;
   // Spare workers are for the other streams.
-  if (feed.slots && feed.emittingTasks.size >= feed.slots) return undefined;
+  if (feed.hasHeldPool && feed.inFlight >= (feed.slots ?? Infinity)) return undefined;
   if (!activeOrder(feed)) return first;
   const others = resultRoomBehindHead(feed);
   return others === 0 ? undefined : feed.queue.peek(others);

@@ -1,0 +1,45 @@
+import type { Observable } from 'rxjs';
+import { afterEach, beforeEach, vi } from 'vitest';
+
+export function fakeTimeForEach(): void {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+}
+
+/** Lets a minute pass in fake time, in which everything that can go on does. Then waits for `work`. */
+export async function settle(work?: Promise<unknown>): Promise<void> {
+  await vi.advanceTimersByTimeAsync(60_000);
+  await work;
+}
+
+/** The numbers from 0, which counts how many were pulled and how often it was released. */
+export const counted = (count: number) => ({
+  pulled: 0,
+  released: 0,
+  *[Symbol.iterator]() {
+    try {
+      while (this.pulled < count) yield this.pulled++;
+    } finally {
+      this.released++;
+    }
+  },
+});
+
+/** A function that returns its argument, but not before `release`. */
+export function stuck<V>(): { pass(value: V): Promise<V>; release(): void } {
+  let release = (): void => undefined;
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  return { pass: (value) => released.then(() => value), release };
+}
+
+/** Subscribes, and records the values and the end: `complete`, or the error. */
+export function collect<V>(values$: Observable<V>): { values: V[]; ending: unknown } {
+  const run = { values: [] as V[], ending: undefined as unknown };
+  const end = (ending: unknown): void => {
+    run.ending = ending;
+  };
+  values$.subscribe({ next: (value) => run.values.push(value), error: end, complete: () => end('complete') });
+  return run;
+}

@@ -1,0 +1,206 @@
+import { join } from 'node:path';
+import { mapAsync, type OpenPoolOptions, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
+import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { lastValueFrom, map, tap, toArray } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { folder } from '../../support/journaled.js';
+import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
+import { waitUntil } from '../../support/wait-for.js';
+import { wait } from './virtual-pool.js';
+
+fakeTimeForEach();
+
+describe('results that wait are bounded by their bytes', () => {
+  const COUNT = 300;
+  const RESULT = 'x'.repeat(10_000);
+  /** Room for 20 results. */
+  const resultBytes = 200_000;
+
+  it.each([
+    ['of single tasks', 1, false],
+    ['of single tasks, in order', 1, true],
+    ['of generators', 100, false],
+    ['of generators, in order', 100, true],
+  ])('%s', async (_, parts, ordered) => {
+    let made = 0;
+    const make = () => `${++made}${RESULT}`;
+    function* several() {
+      for (let n = 0; n < parts; n++) yield make();
+    }
+    const pool = openPool<number, string>(
+      inlineWorker(() => (parts > 1 ? several() : make())),
+      { size: 2 },
+    );
+    const results = pool.iterate(counted(COUNT / parts), { resultBytes, ordered });
+    await settle(results.next());
+    expect(made).toBeGreaterThanOrEqual(20);
+    expect(made).toBeLessThanOrEqual(32);
+    const rest = collect(pullFrom(results));
+    await settle();
+    expect([rest.values.length, rest.ending]).toEqual([COUNT - 1, 'complete']);
+    await settle(pool.close());
+  });
+
+  it('behind a slow task whose turn it is', async () => {
+    let made = 0;
+    const first = stuck<string>();
+    const worker = inlineWorker((n: number) => (n === 0 ? first.pass(RESULT) : `${++made}${RESULT}`));
+    const run = collect(workerPool({ scheduler: counted(COUNT), worker, size: 2, ordered: true, resultBytes }));
+    await settle();
+    expect(made).toBeLessThanOrEqual(32);
+    first.release();
+    await settle();
+    expect(run.values).toHaveLength(COUNT);
+  });
+
+  it('and so are the tasks that they become in the next pool', async () => {
+    const large = new Uint8Array(8 * 2 ** 20);
+    const source = counted(COUNT);
+    const stage = solveWith(inlineWorker(stuck().pass), { size: 1 });
+    const run = pullFrom(source)
+      .pipe(
+        map(() => large),
+        stage,
+      )
+      .subscribe();
+    await settle();
+    expect(source.pulled).toBeLessThan(12);
+    run.unsubscribe();
+    await settle();
+  });
+});
+
+describe('a task that waits for its consumer', () => {
+  type Task = { rows: number } | number;
+  function rowsPool(options: OpenPoolOptions = {}) {
+    const running = new Map<number, number>();
+    const seen = { mostInWorker: 0 };
+    function* rows(count: number, workerId: number) {
+      running.set(workerId, (running.get(workerId) ?? 0) + 1);
+      for (let row = 0; row < count; row++) yield row;
+      running.set(workerId, (running.get(workerId) ?? 0) - 1);
+    }
+    const worker = inlineWorker((task: Task, { workerId }) => {
+      seen.mostInWorker = Math.max(seen.mostInWorker, (running.get(workerId) ?? 0) + 1);
+      return typeof task === 'number' ? 2 * task : rows(task.rows, workerId);
+    });
+    const pool = openPool<Task, number>(worker, { size: 2, queueCapacity: 8, ...options });
+    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    onTestFinished(() => warnings.mockRestore());
+    /** Begins a stream of rows, and reads only its first. */
+    const download = async () => {
+      const results = pool.iterate([{ rows: 1000 }], { resultCapacity: 8 });
+      await settle(results.next());
+      return results;
+    };
+    return { pool, seen, warnings, download };
+  }
+
+  it.each([{}, { concurrency: 2 }, { batch: 4 }, { size: { min: 0, max: 2 } }, { recycle: { afterTasks: 50 } }])(
+    'does not stop a later stage on the same pool, with %j',
+    async (options: OpenPoolOptions) => {
+      const { pool, seen, warnings } = rowsPool(options);
+      let most = 0;
+      const files = Array(12).fill({ rows: 60 });
+      const stages$ = pullFrom(files).pipe(solveWith(pool, { resultCapacity: 8 }), solveWith(pool));
+      const run = collect(stages$.pipe(tap(() => (most = Math.max(most, pool.size)))));
+      await settle();
+      expect([run.values.length, run.ending]).toEqual([720, 'complete']);
+      expect(seen.mostInWorker).toBeLessThanOrEqual(options.concurrency ?? 1);
+      expect(most).toBeLessThanOrEqual(options.recycle ? 8 : 4);
+      expect(warnings).not.toHaveBeenCalled();
+      await settle(pool.close());
+    },
+  );
+
+  it('gets a spare worker only when another task needs one, and only for as long as it waits', async () => {
+    const { pool, download } = rowsPool();
+    const downloads = [await download(), await download()];
+    expect(pool.size).toBe(2);
+    const answer = pool.run(21);
+    await settle();
+    expect([await answer, pool.size]).toEqual([42, 3]);
+    for (const each of downloads) await settle(each.return?.());
+    expect(pool.size).toBe(2);
+    await settle(pool.close());
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it.each([0, 1])('is named at once if it holds the pool with %i spare workers', async (spareWorkers) => {
+    const { pool, warnings, download } = rowsPool({ size: 1, spareWorkers });
+    const downloads = [await download(), ...(spareWorkers ? [await download()] : [])];
+    expect(warnings).not.toHaveBeenCalled();
+    const answers = [pool.run(1), pool.run(2)];
+    await vi.advanceTimersByTimeAsync(0);
+    expect(warnings).toHaveBeenCalledOnce();
+    expect(String(warnings.mock.calls[0]?.[0])).toMatch(/stream \d with the task { rows: 1000 }.*spareWorkers/);
+    await settle(downloads[0]?.return?.());
+    expect(await Promise.all(answers)).toEqual([2, 4]);
+    await settle(pool.terminate());
+  });
+
+  it('is named if it holds the hosts of a pool over many machines', async () => {
+    const { warnings, pool: local } = rowsPool();
+    const connection = inlineNats();
+    const worker = inlineWorker((task: Task) =>
+      typeof task === 'number' ? task : counted(task.rows)[Symbol.iterator](),
+    );
+    const host = serveWorkers({ connection, name: 'rows', worker, size: 1 });
+    const pool = openNatsPool<Task, number>({ connection, name: 'rows' });
+    await settle(pool.iterate([{ rows: 1000 }], { resultCapacity: 8 }).next());
+    pool.run(1).catch(() => undefined);
+    await settle();
+    expect(String(warnings.mock.calls[0]?.[0])).toContain('{ rows: 1000 }');
+    await settle(Promise.all([pool.terminate(), host.close(), local.close()]));
+  });
+});
+
+it('natsPool is paused by a later stage', async () => {
+  const connection = inlineNats();
+  const host = serveWorkers({
+    connection,
+    name: 'same',
+    worker: inlineWorker((n: number) => wait(1).then(() => n)),
+    size: 2,
+  });
+  const source = counted(300);
+  const end = stuck<number>();
+  const pool$ = natsPool<number, number>({
+    connection,
+    name: 'same',
+    scheduler: source,
+    queueCapacity: 8,
+    resultCapacity: 8,
+  });
+  const run = collect(pool$.pipe(mapAsync(end.pass)));
+  await settle();
+  expect(source.pulled).toBeLessThan(60);
+  end.release();
+  await settle();
+  expect([new Set(run.values).size, run.ending]).toEqual([300, 'complete']);
+  await settle(host.close());
+});
+
+it('a journal keeps the results that wait in a pause for the next run', async () => {
+  vi.useRealTimers();
+  const path = join(folder(), 'job.journal');
+  let solved = 0;
+  const worker = inlineWorker((n: number) => (++solved ? n : 0));
+  const job = () =>
+    workerPool({ scheduler: [...counted(100)], id: String, worker, size: 1, journal: fileJournal(path) });
+  const first$ = job();
+  const emitted: number[] = [];
+  const run = collect(
+    first$.pipe(
+      tap((n) => emitted.push(n)),
+      mapAsync(stuck().pass),
+    ),
+  );
+  await waitUntil(() => solved === 100 && emitted.length >= 17);
+  await first$.terminate();
+  expect([run.ending, emitted.length]).toEqual([expect.anything(), 17]);
+  const rest = await lastValueFrom(job().pipe(toArray()));
+  expect([...emitted, ...rest].sort((a, b) => a - b)).toEqual([...counted(100)]);
+});
