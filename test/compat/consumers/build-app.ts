@@ -3,9 +3,9 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync,
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { ROOT } from '../../support/programs.js';
 import { userEnvironment } from '../package/user-environment.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export const EXAMPLES: string = join(ROOT, 'test/compat/bundlers');
 const TOOLS = fileURLToPath(new URL('./node_modules/', import.meta.url));
 

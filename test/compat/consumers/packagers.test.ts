@@ -15,12 +15,12 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RUNTIMES } from '../../../scripts/runtimes.mjs';
+import { ROOT } from '../../support/programs.js';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 import { run } from './build-app.js';
 import { withPackagers } from './packager-table.js';
 import { copyExample, makeProject, nodeOf, runWith } from './packed-app.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const PAGE = join(ROOT, 'docs/guides/packagers.md');
 
 let home: string;

@@ -1,10 +1,9 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { RUNTIMES } from '../../../scripts/runtimes.mjs';
+import { ROOT } from '../../support/programs.js';
 import { run } from './build-app.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export const EXAMPLES: string = join(ROOT, 'test/compat/packagers');
 
 /** The program of a version of Node, such as `Node 20`. */

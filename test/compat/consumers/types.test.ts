@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ROOT } from '../../support/programs.js';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 
 /** Version 5.4 is the oldest that can read the declarations, because `NoInfer` came with it. */

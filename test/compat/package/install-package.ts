@@ -2,11 +2,9 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { ROOT } from '../../support/programs.js';
 import { userEnvironment } from './user-environment.js';
-
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Makes a project that has the packed package as its user gets it, and more packages. Returns its folder. */
 export async function installPackage(name: string, ...more: readonly string[]): Promise<string> {
