@@ -5,6 +5,7 @@ import { describeThrown } from '../errors/describe-thrown.js';
 import type { ResultConsumer } from '../results/make-sink.js';
 import type { ResultSink, SinkEvents } from '../results/result-sink.js';
 import type { KeptRun, KeptStream, MakeSink } from '../results/stream-journal.js';
+import { estimateBytes } from '../wire/estimate-bytes.js';
 import { atExit } from './at-exit.js';
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
@@ -66,6 +67,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   private stayAtExit: (() => void) | undefined;
   private events: SinkEvents | undefined;
   /** Continues to restore outcomes when the consumer has taken some. */
+  /** Estimated size of the outcome of an earlier run that was delivered last. */
+  private restoredBytes = 0;
   private restoreMore: (() => void) | undefined;
   private known: KnownOutcomes | undefined;
   inOrder: OutcomesByName | undefined;
@@ -260,7 +263,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   /** Delivers stored outcomes until all are delivered, or the consumer has enough. Returns whether all are. */
   private *restoreSome(outcomes: StoredOutcomes, deliver: (restored: Restored) => void): Generator<void, boolean> {
     for (;;) {
-      if (this.taken.restoring >= this.options.resultCapacity) return false;
+      if (this.isFull) return false;
       const block = outcomes.next();
       if (!block) return true;
       this.announce(block, deliver);
@@ -274,6 +277,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       const last = restored.history?.at(-1);
       if (last && !this.keepsFailures) continue;
       if (last) this.restoredFailures.set(last, place);
+      this.restoredBytes = estimateBytes(restored.results) / places.length;
       this.taken.restoring += places.length;
       deliver(restored);
       if (restored.results.length === 0 && !last) this.taken.take(place);
@@ -281,7 +285,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   }
 
   waitForRoom(goOn: () => void): boolean {
-    const isFull = this.taken.restoring >= this.options.resultCapacity;
+    const { isFull } = this;
     if (isFull) {
       this.restoreMore = () => {
         this.restoreMore = undefined;
@@ -291,8 +295,14 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     return isFull;
   }
 
+  /** Whether as many outcomes of earlier runs wait for the consumer as may. */
+  private get isFull(): boolean {
+    const { restoring } = this.taken;
+    return restoring >= this.options.resultCapacity || restoring * this.restoredBytes >= this.options.resultBytes;
+  }
+
   private takenChanged(): void {
-    if (this.restoreMore && this.taken.restoring < this.options.resultCapacity) this.restoreMore();
+    if (this.restoreMore && !this.isFull) this.restoreMore();
     if (!this.timer) this.writeTakenSoon();
   }
 

@@ -117,7 +117,7 @@ const runRules = (): Rules<RunOptions> => ({
 const openRules = () => ({ maxQueue: or(whole(0)), ...routingRules() });
 
 function hostRules(defaults: { size: number } = { size: 1 }, allowedProtocols: readonly string[] = []) {
-  const { batch, grace, queueBytes, queueCapacity, rate, window, ...ofWorkers } = poolRules(defaults);
+  const { batch, grace, queueBytes, queueCapacity, rate, window, spareWorkers, ...ofWorkers } = poolRules(defaults);
   return {
     connection,
     ...ofWorkers,

@@ -71,7 +71,10 @@ export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, Solv
 
 /** Options of a host: those of its workers, as in `openPool`, and the pool that it serves. An option given as `undefined` means its default. */
 export interface ServeWorkersOptions<T = unknown, R = unknown>
-  extends Omit<PoolOptions<T>, 'name' | 'batch' | 'grace' | 'queueCapacity' | 'queueBytes' | 'rate' | 'window'> {
+  extends Omit<
+    PoolOptions<T>,
+    'name' | 'batch' | 'grace' | 'queueCapacity' | 'queueBytes' | 'rate' | 'window' | 'spareWorkers'
+  > {
   /** The NATS server. */
   readonly connection: NatsConnect;
   /** Name of the pool to serve, as in `natsPool` and `openNatsPool`. */

@@ -6,6 +6,7 @@ import { inlineNats, inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, map, tap, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
+import { latest } from '../../support/mission.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
@@ -203,4 +204,20 @@ it('a journal keeps the results that wait in a pause for the next run', async ()
   expect([run.ending, emitted.length]).toEqual([expect.anything(), 17]);
   const rest = await lastValueFrom(job().pipe(toArray()));
   expect([...emitted, ...rest].sort((a, b) => a - b)).toEqual([...counted(100)]);
+});
+
+it('a journal replays large results only as fast as they are taken', async () => {
+  vi.useRealTimers();
+  const path = join(folder(), 'job.journal');
+  const worker = inlineWorker((n: number) => `${n}`.padEnd(100_000));
+  const options = { scheduler: [...counted(100)], id: String, worker, size: 1 };
+  await lastValueFrom(workerPool({ ...options, journal: fileJournal(path) }));
+  const pool$ = workerPool({ ...options, resultBytes: 1_000_000, journal: fileJournal(path, { replay: 'results' }) });
+  let mostAhead = 0;
+  const slowly = mapAsync((_, { index }) => {
+    mostAhead = Math.max(mostAhead, latest(pool$.status$).done - index);
+    return new Promise((resolve) => setTimeout(resolve, 1));
+  });
+  expect(await lastValueFrom(pool$.pipe(slowly, toArray()))).toHaveLength(100);
+  expect(mostAhead).toBeLessThan(45);
 });
