@@ -53,8 +53,6 @@ export function subscribeTo(value: object, receiver: ObservableReceiver): Teardo
 
 function observerOf(receiver: ObservableReceiver): object {
   return {
-    /** Leads an outlet of another copy of RxJS to the inlet. */
-    destination: receiver,
     get closed() {
       return receiver.closed;
     },

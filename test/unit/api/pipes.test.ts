@@ -227,7 +227,7 @@ describe.each<[string, (tasks: Iterable<number>) => Numbers]>([
 describe('a pipe that is subscribed in the callback of another', () => {
   it('does not pause it', async () => {
     const inner = new rx.Subscription();
-    const begin = () => inner.add(rx.range(0, 100).pipe(mapAsync(stuck().pass)).subscribe());
+    const begin = () => inner.add(rx.concat(rx.range(0, 100), rx.NEVER).pipe(mapAsync(stuck().pass)).subscribe());
     const outer = collect(pullFrom(ALL).pipe(rx.tap((n) => n === 0 && begin())));
     await settle();
     expect(outer.ending).toBe('complete');

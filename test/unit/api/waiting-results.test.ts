@@ -44,11 +44,16 @@ describe('results that wait are bounded by their bytes', () => {
     await settle(pool.close());
   });
 
-  it('behind a slow task whose turn it is', async () => {
+  it.each([1, 100])('behind a slow task whose turn it is, %i for each task', async (parts) => {
     let made = 0;
     const first = stuck<string>();
-    const worker = inlineWorker((n: number) => (n === 0 ? first.pass(RESULT) : `${++made}${RESULT}`));
-    const run = collect(workerPool({ scheduler: counted(COUNT), worker, size: 2, ordered: true, resultBytes }));
+    const make = () => `${++made}${RESULT}`;
+    async function* several(n: number) {
+      if (n === 0) await first.pass('');
+      for (let part = 0; part < parts; part++) yield make();
+    }
+    const worker = inlineWorker((n: number) => (parts > 1 ? several(n) : n === 0 ? first.pass(RESULT) : make()));
+    const run = collect(workerPool({ scheduler: counted(COUNT / parts), worker, size: 2, ordered: true, resultBytes }));
     await settle();
     expect(made).toBeLessThanOrEqual(32);
     first.release();
