@@ -68,7 +68,7 @@ export interface TaskContext<T = unknown> {
  * Solves one task: returns its result, several results, or a promise of them.
  *
  * **Backpressure** A solver that gives several results is asked for the next one only while the consumer keeps up.
- * Until then the task keeps its place in the worker. An Observable cannot be asked to wait: up to 65,536 of its results
+ * Until then the task keeps its place in the worker. An Observable cannot be asked to wait: up to 256 MiB of its results
  * are buffered in the worker, then the attempt fails.
  *
  * **Cancellation** When the task is to be given up, its generator is closed with `return()`, or its Observable is

@@ -1,13 +1,19 @@
 import { type ObservableReceiver, subscribeTo, type Teardown } from '../../interop/foreign-observable.js';
+import { estimateBytes } from '../../wire/estimate-bytes.js';
+import { unwrapTransfer } from '../transfer.js';
 import { type EmitterPort, type Quota, ResultEmitter } from './result-emitter.js';
 
-/** Maximum number of results that are buffered while there is no credit. */
-const MAX_BUFFERED = 65_536;
+/** Maximum size of the results that are buffered while there is no credit. */
+const MAX_MIB = 256;
+/** What a place in the buffer takes, beside its result. */
+const ENTRY_BYTES = 32;
 /** Number of teardowns from which closed subscriptions are removed. */
 const SWEEP_AT = 64;
 
 /** Number of sent results from which the buffer is compacted. */
 const COMPACT_AT = 1024;
+
+const bytesOf = (result: unknown): number => estimateBytes(unwrapTransfer(result)?.value ?? result) + ENTRY_BYTES;
 
 /** Emits the results of an Observable. An Observable cannot wait, so results without credit are buffered, up to a limit. */
 export class ObservableEmitter extends ResultEmitter implements ObservableReceiver {
@@ -15,6 +21,8 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
   private ending: { readonly error: unknown } | 'complete' | undefined;
   private readonly buffered: unknown[] = [];
   private head = 0;
+  /** Size of the results that wait for credit. Those that are sent at once are not measured. */
+  private bytes = 0;
   private sweepAt = SWEEP_AT;
   private readonly teardowns = new Set<Teardown>();
   private readonly source: object;
@@ -47,16 +55,18 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
 
   next(value: unknown): void {
     if (this.closed) return;
-    if (this.buffered.length - this.head >= MAX_BUFFERED) {
-      const max = MAX_BUFFERED.toLocaleString('en');
+    if (this.bytes >= MAX_MIB * 2 ** 20) {
       return this.giveUp(
         new Error(
-          `the Observable of a task is ${max} results ahead of their consumer, and cannot wait: return a generator, or emit less`,
+          `the Observable of a task is ${MAX_MIB} MiB of results ahead of their consumer, and cannot wait: return a generator, or emit less`,
         ),
       );
     }
     try {
-      this.buffered.push(this.quota.isSpent ? this.port.snapshot(value, this.buffered.length - this.head) : value);
+      const { isSpent } = this.quota;
+      const result = isSpent ? this.port.snapshot(value, this.buffered.length - this.head) : value;
+      if (isSpent) this.bytes += bytesOf(result);
+      this.buffered.push(result);
     } catch (error) {
       return this.error(error);
     }
@@ -104,10 +114,11 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
     while (this.head < this.buffered.length && !this.quota.isSpent && !this.over) {
       const value = this.buffered[this.head];
       this.buffered[this.head++] = undefined;
+      if (this.bytes > 0) this.bytes -= bytesOf(value);
       if (this.quota.take()) this.port.part(value);
     }
     if (this.head < this.buffered.length) return this.compact();
-    this.buffered.length = this.head = 0;
+    this.buffered.length = this.head = this.bytes = 0;
     const { ending } = this;
     if (ending === 'complete') this.end();
     else if (ending) this.fail(ending.error);

@@ -32,6 +32,12 @@ const endless = {
   },
 };
 
+const endlessLarge = {
+  *[Symbol.iterator]() {
+    for (const text = 'x'.repeat(2 ** 20); ; ) yield text;
+  },
+};
+
 const results = (scheduler: unknown, options: SolveOptions<unknown, unknown> = {}) =>
   lastValueFrom(
     workerPool({
@@ -106,8 +112,8 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
   });
 
   it('is stopped in the worker while it emits without end', async () => {
-    const observable = make(endless);
-    await expect(given(observable)).rejects.toThrow('65,536 results ahead');
+    const observable = make(endlessLarge);
+    await expect(given(observable)).rejects.toThrow('256 MiB of results ahead');
     expect(observable.open).toBe(0);
   });
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { PassThrough, Readable } from 'node:stream';
-import { concat, EMPTY, finalize, interval, NEVER, Observable, of, range, Subject, throwError } from 'rxjs';
+import { concat, EMPTY, finalize, interval, NEVER, Observable, of, range, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { decodeError } from '../../../src/wire/decode-error.js';
 import { runningLeases } from '../../../src/wire/shared-lease-state.js';
@@ -191,17 +191,41 @@ describe('credit', () => {
     expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3 4', '0.']);
   });
 
-  it('fails the attempt of an Observable that is too far ahead, and stops it', async () => {
+  it('keeps a million numbers of an Observable', async () => {
+    let isComplete = false;
+    const worker = new WorkerByHand(() => range(0, 1e6).pipe(tap({ complete: () => (isComplete = true) }))).start();
+    worker.receive(task(0, 'a', 2));
+    await play(worker);
+    expect([isComplete, said(worker)]).toEqual([true, ['0+0:0 1']]);
+  });
+
+  it('has room again for as much as it has sent', async () => {
+    const source$ = new Subject<string>();
+    const worker = new WorkerByHand(() => source$).start();
+    worker.receive(task(0, 'a', 1));
+    const text = 'x'.repeat(2 ** 20);
     let emitted = 0;
-    const endless$ = new Observable<number>((subscriber) => {
-      while (!subscriber.closed) subscriber.next(emitted++);
+    for (; emitted < 200; emitted++) source$.next(text);
+    worker.receive(credit(0, 4));
+    await play(worker);
+    for (; source$.observed; emitted++) source$.next(text);
+    expect(emitted).toBe(256 + 4 + 1);
+  });
+
+  it.each([
+    ['copied', (bytes: Uint8Array<ArrayBuffer>) => bytes],
+    ['moved', (bytes: Uint8Array<ArrayBuffer>) => transfer(bytes, [bytes.buffer])],
+  ])('fails the attempt of an Observable that is too far ahead with %s results, and stops it', async (_, wrap) => {
+    let emitted = 0;
+    const endless$ = new Observable((subscriber) => {
+      while (!subscriber.closed) subscriber.next(emitted++ < 16 ? 0 : wrap(new Uint8Array(2 ** 20)));
     });
     const worker = new WorkerByHand(() => endless$).start();
     worker.receive(task(0, 'a', 16));
     await play(worker);
-    expect(emitted).toBe(65_536 + 16 + 1);
+    expect(emitted).toBe(256 + 16 + 1);
     expect(said(worker)).toEqual([expect.stringMatching(/^0\+0:/), '0!']);
-    expect(failure(worker).message).toContain('65,536 results ahead');
+    expect(failure(worker).message).toContain('256 MiB of results ahead');
   });
 
   it('lets an Observable be a little ahead for ever', async () => {
