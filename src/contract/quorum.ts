@@ -1,7 +1,8 @@
 /**
  * State that a member of the quorum reports.
  *
- * A worker goes `starting → idle ⇄ busy → stopping → stopped`, or to `lost` from any state.
+ * A worker goes `starting → idle ⇄ busy → stopping → stopped`, or to `lost` from any state. It is `stopped` or `lost` only
+ * once its thread or process is gone. Its replacement is `starting` before that is reported, even if its start is delayed.
  *
  * A scheduler is `busy` until it has finished, then `stopped`. A scheduler in a thread of its own (`fromThread`) is
  * `starting` first, `busy` while it owes tasks, `idle` while no tasks are requested, `stopping` until its thread has
@@ -9,15 +10,15 @@
  */
 export type MemberState = 'starting' | 'idle' | 'busy' | 'stopping' | 'stopped' | 'lost';
 
-/** One member of the quorum: a scheduler, a worker or a host. */
+/** One member of the quorum: a scheduler, a worker, a host or a connection. */
 export interface Member {
   /** Unique name in the pool, such as `scheduler-1`, `worker-3` or `host-name`. */
   readonly id: string;
   /**
    * Kind of the member. A host is a crew on another machine. It reports one state for all its workers: `busy` while any
-   * of them has a task.
+   * of them has a task. The connection of a controller to NATS is a member only at the end: `stopping` until it is closed.
    */
-  readonly kind: 'scheduler' | 'worker' | 'host';
+  readonly kind: 'scheduler' | 'worker' | 'host' | 'connection';
   readonly state: MemberState;
 }
 
@@ -29,6 +30,6 @@ export interface Quorum {
    * because it also happens briefly while a task is handed over.
    */
   readonly allIdle: boolean;
-  /** Whether every member is stopped or lost. */
+  /** Whether every member is stopped or lost. It is false while a replacement for a worker is due. */
   readonly allStopped: boolean;
 }

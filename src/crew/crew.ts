@@ -49,13 +49,15 @@ export interface CrewConfig {
 
 /** What the crew reports to the rest of the pool. */
 export interface CrewEvents {
-  /** A worker is being started. */
+  /** A worker is being started, or will be after a delay. */
   joined(id: WorkerId): void;
+  /** A worker that has joined is not started after all. */
+  startCancelled(id: WorkerId): void;
   /** A worker has said which solvers it has. It gets no task before this returns. */
   offered?(offer: SolverOffer | undefined): void;
   /** A worker sent a frame: `ready`, outcomes, returned tasks or `stopped`, in the order in which it sent them. */
   frame(id: WorkerId, frame: UpFrame): void;
-  /** A worker has a new state as a member of the quorum. */
+  /** A worker has a new state as a member of the quorum. It is `stopped` or `lost` only once its thread is gone. */
   state(id: WorkerId, state: MemberState): void;
   /**
    * A worker was lost, or was terminated because of a task. `running` holds the leases that it had begun and not ended.
@@ -98,6 +100,7 @@ export class Crew {
       { size, concurrency, recycle, timer, background },
       {
         open: (slot, as) => this.open(slot, as),
+        startCancelled: (id) => this.events.startCancelled(id),
         retire: (worker) => this.lifecycle.retire(worker),
         admit: ({ id }) => this.events.frame(id, { type: 'ready' }),
         replacementLost: ({ id, slot }, loss) => this.events.replacementFailed(id, slot.worker?.id, loss),
@@ -202,12 +205,16 @@ export class Crew {
     }
   }
 
+  /** Starts no more workers, and cancels the starts that are due. */
+  stopReplacing(): void {
+    this.slotManager.close();
+  }
+
   /** Tells all workers to tear down and leave. A worker that has not left within `stopTimeout` is terminated. */
   stop(abort?: EncodedError): void {
     this.stopping = true;
     this.slotManager.close();
-    for (const worker of [...this.workers.values()])
-      if (worker.phase !== 'stopped') this.lifecycle.requestStop(worker, undefined, abort);
+    for (const worker of [...this.workers.values()]) this.lifecycle.requestStop(worker, undefined, abort);
   }
 
   /** Terminates all workers now. */
@@ -235,7 +242,9 @@ export class Crew {
   }
 
   private open(slot: WorkerSlot, as: 'worker' | 'replacement'): void {
-    const id = this.nextId++;
+    const { reservedId } = slot;
+    const id = reservedId ?? this.nextId++;
+    slot.reservedId = undefined;
     const link = this.config.open(id, {
       frame: (frame) => this.receive(worker, frame),
       lost: (loss) => this.lost(worker, loss),
@@ -245,7 +254,17 @@ export class Crew {
     slot[as] = worker;
     this.workers.set(id, worker);
     if (!this.keepsProcessAlive) link.keepProcessAlive(false);
+    if (reservedId === undefined) this.events.joined(id);
+  }
+
+  /** Lets a worker whose start is delayed join now. */
+  private reserve(slot: WorkerSlot): void {
+    if (!slot.pendingStart || slot.reservedId !== undefined) return;
+    const id = this.nextId++;
     this.events.joined(id);
+    // A listener may have stopped the crew.
+    if (slot.pendingStart === undefined) this.events.startCancelled(id);
+    else slot.reservedId = id;
   }
 
   private receive(worker: SupervisedWorker, frame: UpFrame): void {
@@ -256,7 +275,6 @@ export class Crew {
     if (frame.type === 'outcomes') return this.answered(worker, frame);
     if (frame.type === 'returned') this.onRevoked(worker, frame.leases);
     this.events.frame(worker.id, frame);
-    if (frame.type === 'stopped') this.lifecycle.stopped(worker);
   }
 
   private onRevoked(worker: SupervisedWorker, leases: readonly LeaseId[]): void {
@@ -289,9 +307,10 @@ export class Crew {
       return this.handleLoss(worker, forcedLoss(worker.terminationReason));
     this.remove(worker);
     this.slotManager.left(worker);
+    // The next worker joins first, or the quorum would say that all have stopped.
+    this.slotManager.adjust();
     this.lifecycle.stopped(worker);
     this.events.workerExited(worker.id, worker.retired);
-    this.slotManager.adjust();
     if (this.slotManager.isGivenUp) this.reportNoWorkers();
   }
 
@@ -309,12 +328,13 @@ export class Crew {
     // Update the slot first: a listener that is told of the loss may stop the whole crew.
     const keepsSlot = this.slotManager.lost(worker, loss, running);
     if (!keepsSlot) this.lastLoss = loss;
-    // Report the loss before the state: with the last member's state the whole pool may end.
+    // Report the loss and the next worker before the state: with the last member's state the whole pool may end.
     this.events.lost(worker.id, loss, running);
+    this.reserve(worker.slot);
+    if (keepsSlot) this.slotManager.adjust();
     this.lifecycle.lost(worker);
     this.events.workerExited(worker.id, keepsSlot && !this.stopping);
     if (!keepsSlot || this.slotManager.isGivenUp) this.reportNoWorkers();
-    else this.slotManager.adjust();
   }
 
   private reportNoWorkers(): void {

@@ -1,4 +1,5 @@
 import type { Recycle } from '../contract/pool-options.js';
+import type { WorkerId } from '../contract/task.js';
 import type { Loss } from '../link/link.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
 import { type CrewSize, growth, surplus, targetSize } from './crew-size.js';
@@ -28,6 +29,8 @@ export interface SlotManagerConfig {
 export interface SlotActions {
   /** Starts a worker in an empty slot, or a replacement beside the worker that is there. */
   open(slot: WorkerSlot, as: 'worker' | 'replacement'): void;
+  /** Reports that the worker with a reserved id is not started after all. */
+  startCancelled(id: WorkerId): void;
   /** Gives a worker no new tasks, and stops it once it has finished those it has. */
   retire(worker: SupervisedWorker): void;
   /** Lets a ready worker receive tasks. */
@@ -86,7 +89,7 @@ export class SlotManager {
   /** From now on, no worker is started, replaced or retired. */
   close(): void {
     this.closed = true;
-    for (const slot of this.slots) cancelSlotTimers(slot);
+    for (const slot of this.slots) this.cancelStart(slot);
   }
 
   /**
@@ -219,8 +222,16 @@ export class SlotManager {
   private refill(slot: WorkerSlot): void {
     slot.pendingStart = undefined;
     // The other slots may have enough workers by now.
-    if (countSlots(this.slots).filled >= this.target) this.slots.delete(slot);
-    else this.actions.open(slot, 'worker');
+    if (countSlots(this.slots).filled < this.target) return this.actions.open(slot, 'worker');
+    this.slots.delete(slot);
+    this.cancelStart(slot);
+  }
+
+  private cancelStart(slot: WorkerSlot): void {
+    const { reservedId } = slot;
+    cancelSlotTimers(slot);
+    slot.reservedId = undefined;
+    if (reservedId !== undefined) this.actions.startCancelled(reservedId);
   }
 
   private retryReplacement(slot: WorkerSlot): void {

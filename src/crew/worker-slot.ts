@@ -25,6 +25,8 @@ export interface WorkerSlot {
   failedReplacements: number;
   /** Set while the start of a new worker is scheduled. */
   pendingStart: CancelTimer | undefined;
+  /** The id of that worker, once it has joined. */
+  reservedId: WorkerId | undefined;
   /** Set while the next try to replace the worker is scheduled. */
   pendingRecycle: CancelTimer | undefined;
   /** The slot stays empty. */
@@ -62,6 +64,7 @@ export const emptySlot = (): WorkerSlot => ({
   failures: 0,
   failedReplacements: 0,
   pendingStart: undefined,
+  reservedId: undefined,
   pendingRecycle: undefined,
   givenUp: false,
 });

@@ -60,11 +60,10 @@ export interface FeedRequest {
 
 /** What a pool needs of its workers, wherever they are. The optional methods of `Crew` concern only this machine. */
 export interface PoolCrew
-  extends Pick<
-      Crew,
-      'isStopping' | 'isEmpty' | 'send' | 'revokeUnstarted' | 'broadcast' | 'profile' | 'stop' | 'terminate'
-    >,
-    Partial<Pick<Crew, 'start' | 'running' | 'setWantedWorkers' | 'terminateWorker' | 'keepProcessAlive'>> {
+  extends Pick<Crew, 'isStopping' | 'send' | 'revokeUnstarted' | 'broadcast' | 'profile' | 'stop' | 'terminate'>,
+    Partial<
+      Pick<Crew, 'start' | 'stopReplacing' | 'running' | 'setWantedWorkers' | 'terminateWorker' | 'keepProcessAlive'>
+    > {
   /** Number of workers on other machines. */
   readonly size?: number;
   /** Puts hosts in the place of workers. */

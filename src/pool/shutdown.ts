@@ -50,6 +50,8 @@ export class Shutdown {
     this.accounts$ = new BehaviorSubject<RunProgress>({ quiet: false, drained: false });
     closeIntake();
     this.accounts$.next(accounts());
+    // No task will come for a replacement, so the end must not wait for its start.
+    this.accounts$.subscribe(({ quiet }) => quiet && crew.stopReplacing?.());
     termination(quorum$, this.accounts$).subscribe({
       next: (verdict) => {
         if (verdict === 'stop') crew.stop();
@@ -61,7 +63,7 @@ export class Shutdown {
     });
   }
 
-  /** Called when the plan state has changed or a worker has left. */
+  /** Called when the plan state has changed. */
   update(): void {
     const before = this.accounts$?.value;
     if (!before) return;
@@ -78,7 +80,7 @@ export class Shutdown {
   }
 
   private finish(): void {
-    if (!this.isComplete || !this.config.crew.isEmpty) return;
+    if (!this.isComplete) return;
     this.config.over(this.teardownError);
     for (const done of this.waiting.splice(0)) done(this.teardownError);
   }

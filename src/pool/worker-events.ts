@@ -31,6 +31,7 @@ export interface WorkerEventsPool {
   /** Called when no task can run any more. */
   failAll(error: SpawnError): void;
   offered(offer: SolverOffer | undefined): void;
+  changed(): void;
 }
 
 /** Passes on what the crew reports about its workers, and counts the lost ones. */
@@ -47,12 +48,20 @@ export class WorkerEvents implements CrewEvents {
     this.pool.stages.membership.workerJoined(id);
   }
 
+  startCancelled(id: WorkerId): void {
+    this.pool.stages.membership.removeWorker(id);
+    this.pool.changed();
+  }
+
   offered(offer: SolverOffer | undefined): void {
     this.pool.offered(offer);
   }
 
   state(id: WorkerId, state: MemberState): void {
-    this.pool.stages.membership.workerIs(id, state);
+    const { membership, observers } = this.pool.stages;
+    // Observers first: the last state of the last member ends the pool.
+    if (state === 'stopped' || state === 'lost') observers.workerLeft(id);
+    membership.workerIs(id, state);
   }
 
   frame(id: WorkerId, frame: UpFrame): void {
@@ -90,9 +99,8 @@ export class WorkerEvents implements CrewEvents {
   }
 
   workerExited(id: WorkerId, replaced: boolean): void {
-    const { dispatcher, membership, observers } = this.pool.stages;
-    observers.workerLeft(id);
-    if (replaced) membership.workerReplaced(id);
+    const { dispatcher, membership } = this.pool.stages;
+    if (replaced) membership.removeWorker(id);
     dispatcher.apply({ type: 'worker-gone', worker: id });
   }
 

@@ -34,6 +34,11 @@ export class PoolMembership {
     return this.membership.join(`host-${name}`, 'host', 'idle');
   }
 
+  /** Adds the connection of a controller, which is about to be closed. */
+  addConnection(): MemberHandle {
+    return this.membership.join('connection', 'connection', 'stopping');
+  }
+
   workerJoined(id: WorkerId): void {
     this.workers.set(id, {
       member: this.membership.join(`worker-${id}`, 'worker', 'starting'),
@@ -57,8 +62,8 @@ export class PoolMembership {
     entry.busyMs += ranMs;
   }
 
-  /** Removes a worker whose slot another worker takes. */
-  workerReplaced(id: WorkerId): void {
+  /** Removes a worker whose slot another worker takes, or that is not needed. */
+  removeWorker(id: WorkerId): void {
     this.workers.get(id)?.member.leave();
     this.workers.delete(id);
   }

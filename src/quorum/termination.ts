@@ -1,4 +1,4 @@
-import { combineLatest, concatMap, defer, type Observable, takeWhile } from 'rxjs';
+import { combineLatest, concat, first, map, type Observable } from 'rxjs';
 import type { Quorum } from '../contract/quorum.js';
 
 /** What the end of a run depends on, apart from the quorum. */
@@ -29,33 +29,19 @@ export function verdict(quorum: Quorum, { quiet, drained, abandoned = false }: R
   return quorum.allIdle || abandoned ? 'stop' : 'wait';
 }
 
-const ORDER: Record<Verdict, number> = { wait: 0, stop: 1, complete: 2 };
-
 /**
- * Returns the verdicts that are new after the last one. A verdict is never taken back: a member that is `stopping`
- * while others have left is neither idle nor stopped. `stop` is never skipped: even if all members are gone, a
- * replacement may be starting and must be told to stop.
- */
-export function newVerdicts(previous: Verdict, now: Verdict): readonly Verdict[] {
-  if (ORDER[now] <= ORDER[previous]) return [];
-  return previous === 'wait' && now === 'complete' ? ['stop', 'complete'] : [now];
-}
-
-/**
- * Emits `stop` once, then `complete` once, then completes.
+ * Emits `stop` once, then `complete` once, then completes. After `stop` it looks again, because stopping may add a
+ * member. So both streams must emit their latest value on subscription.
  *
  * Subscribe when no more work can come from outside. Before that, the verdict would not be final.
  */
 export function termination(quorum$: Observable<Quorum>, accounts$: Observable<RunProgress>): Observable<Verdict> {
-  return defer(() => {
-    let previous: Verdict = 'wait';
-    return combineLatest([quorum$, accounts$]).pipe(
-      concatMap(([quorum, accounts]) => {
-        const verdicts = newVerdicts(previous, verdict(quorum, accounts));
-        previous = verdicts.at(-1) ?? previous;
-        return verdicts;
-      }),
-      takeWhile((now) => now !== 'complete', true),
-    );
-  });
+  const verdict$ = combineLatest([quorum$, accounts$], verdict);
+  return concat(
+    verdict$.pipe(
+      first((now) => now !== 'wait'),
+      map((): Verdict => 'stop'),
+    ),
+    verdict$.pipe(first((now) => now === 'complete')),
+  );
 }

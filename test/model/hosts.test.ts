@@ -327,3 +327,14 @@ it('a solver gets the reason with which its pool is terminated', () =>
     await settle<unknown>('it has ended', [pool.terminate(new RangeError('mine')), call]);
     expect(signal?.reason).toMatchObject({ name: 'RangeError', message: 'mine' });
   }));
+
+it('the connection of a controller is a member of its quorum from the stop until it is closed', () =>
+  withFleet(async (fleet) => {
+    fleet.host();
+    const pool = fleet.open();
+    await settle('the call has ended', [pool.run(chores(1)[0] as Chore)]);
+    const closed = pool.close();
+    expect(latest(pool.quorum$).members).toContainEqual({ id: 'connection', kind: 'connection', state: 'stopping' });
+    await settle('the pool is closed', [closed]);
+    expect(latest(pool.quorum$)).toMatchObject({ allStopped: true, members: [{ kind: 'host' }] });
+  }));

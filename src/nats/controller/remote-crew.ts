@@ -8,6 +8,7 @@ import type { PoolEngine } from '../../pool/pool-engine.js';
 import type { PoolCrew } from '../../pool/pool-types.js';
 import { withText } from '../../pool/status/status-text.js';
 import { ThroughputMeter } from '../../pool/status/throughput.js';
+import type { MemberHandle } from '../../quorum/quorum-members.js';
 import { AttemptLines } from '../../runtime/node/attempt-lines.js';
 import type { DownFrame } from '../../wire/worker-frames.js';
 import type { CheckedController } from '../options/check-nats-options.js';
@@ -42,8 +43,6 @@ export class RemoteCrew implements PoolCrew {
   readonly engine: PoolEngine;
   registry: HostRegistry | undefined;
   isStopping = false;
-  /** True once the connection is closed. */
-  isEmpty = false;
   private readonly options: CheckedController;
   private readonly connector: Connector;
   private readonly leader: CrewLeader;
@@ -66,6 +65,9 @@ export class RemoteCrew implements PoolCrew {
   private isParting = false;
   private haveTasksEnded = false;
   private isClosing = false;
+  private isClosed = false;
+  /** A member of the quorum from `stop` until the connection is closed. */
+  private connection: MemberHandle | undefined;
 
   constructor(options: CheckedController, connector: Connector, leader: CrewLeader) {
     const { clock } = connector;
@@ -150,7 +152,8 @@ export class RemoteCrew implements PoolCrew {
     this.isClosing = true;
     const disconnect = (): void =>
       this.disconnect(() => {
-        this.isEmpty = true;
+        this.isClosed = true;
+        this.connection?.leave();
         this.engine.changed();
       });
     if (this.gate)
@@ -203,6 +206,8 @@ export class RemoteCrew implements PoolCrew {
   stop(abort?: unknown): void {
     if (this.isStopping) return;
     this.isStopping = true;
+    this.connection = this.engine.stages.membership.addConnection();
+    if (this.isClosed) this.connection.leave();
     if (abort || !this.registry || this.broadcasts.length === 0) return this.leader.stopped();
     // No answer shows that the last broadcasts have arrived.
     this.registry.whenDelivered(

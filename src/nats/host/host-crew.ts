@@ -92,6 +92,11 @@ export class HostCrew implements CrewEvents {
     this.membership.workerJoined(id);
   }
 
+  startCancelled(id: WorkerId): void {
+    this.membership.removeWorker(id);
+    this.events.changed();
+  }
+
   state(id: WorkerId, state: MemberState): void {
     this.membership.workerIs(id, state);
   }
@@ -150,7 +155,7 @@ export class HostCrew implements CrewEvents {
     const worker = this.relay.scheduler.workers.get(id);
     this.observers.workerLeft(id);
     if (worker) this.relay.workerLost(worker, forcedLoss('was stopped'), []);
-    if (replaced) this.membership.workerReplaced(id);
+    if (replaced) this.membership.removeWorker(id);
     this.update();
   }
 

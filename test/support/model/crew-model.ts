@@ -51,6 +51,8 @@ export class CrewModel {
   workers: WorkerModel[];
   slots: PlaceModel[];
   stopping = false;
+  /** No more workers are started. */
+  closed = false;
   target: number;
   nextWorker = 1;
   private nextPlace = 0;
@@ -67,6 +69,7 @@ export class CrewModel {
     this.slots = from ? from.slots.map((place) => ({ ...place })) : [];
     if (!from) return;
     this.stopping = from.stopping;
+    this.closed = from.closed;
     this.target = from.target;
     this.nextWorker = from.nextWorker;
     this.nextPlace = from.nextPlace;
@@ -80,6 +83,8 @@ export class CrewModel {
     const all: Member[] = [];
     for (const { id, member } of this.workers)
       if (member) all.push({ id: `worker-${id}`, kind: 'worker', state: member });
+    for (const { id, waiting } of this.slots)
+      if (waiting) all.push({ id: `worker-of-slot-${id}`, kind: 'worker', state: 'starting' });
     return all;
   }
 
@@ -155,20 +160,27 @@ export class CrewModel {
     this.adjust();
   }
 
+  stopReplacing(): void {
+    this.closed = true;
+    for (const place of this.slots) place.waiting = false;
+  }
+
   stop(): void {
     this.stopping = true;
-    for (const place of this.slots) place.waiting = false;
-    for (const worker of this.workers) if (worker.linked && worker.crew !== 'stopped') this.tellToStop(worker);
+    this.stopReplacing();
+    for (const worker of this.workers) if (worker.linked) this.tellToStop(worker);
   }
 
   refill(place: PlaceModel): void {
     place.waiting = false;
     if (this.filled >= this.target) this.slots = this.slots.filter((each) => each !== place);
     else this.open(place, 'worker');
+    this.events.reported();
   }
 
   /** The worker has reached its recycling limit. */
   review(worker: WorkerModel): void {
+    if (this.closed) return;
     if (worker.inHand === 0 && this.surplus > 0) this.retire(worker);
     else this.open(this.placeOf(worker) as PlaceModel, 'next');
   }
@@ -200,9 +212,6 @@ export class CrewModel {
         this.tookBack(worker, leases);
         return this.events.returned(worker, leases);
       }
-      case 'stopped':
-        worker.crew = 'stopped';
-        return this.report(worker);
       case 'exited':
         return this.exited(worker, undefined);
       case 'lost': {
@@ -244,7 +253,7 @@ export class CrewModel {
 
   private adjust(): void {
     const count = () => ({ filled: this.filled, slots: this.slots.length });
-    while (!this.stopping && growth(this.size, this.target, count()) > 0) {
+    while (!this.closed && growth(this.size, this.target, count()) > 0) {
       const place = { id: this.nextPlace++, worker: undefined, next: undefined, failures: 0, waiting: false };
       this.slots.push(place);
       this.open(place, 'worker');
@@ -254,7 +263,7 @@ export class CrewModel {
 
   private trim(): void {
     for (const { worker: id } of [...this.slots].reverse()) {
-      if (this.stopping || this.surplus === 0) return;
+      if (this.closed || this.surplus === 0) return;
       const worker = id === undefined ? undefined : this.worker(id);
       if (worker?.overdue && this.isSteady(worker)) this.retire(worker);
     }
@@ -312,10 +321,10 @@ export class CrewModel {
     const place = this.placeOf(worker);
     if (place?.next === worker.id) place.next = undefined;
     else if (place?.worker === worker.id && !promote(place)) this.slots = this.slots.filter((each) => each !== place);
+    this.adjust();
     worker.crew = 'stopped';
     this.report(worker);
     this.leave(worker, worker.retired);
-    this.adjust();
   }
 
   private lose(worker: WorkerModel, loss: LossModel): void {
@@ -323,9 +332,9 @@ export class CrewModel {
     worker.remains = [];
     this.seeTo(worker, loss);
     this.events.lost(worker, loss);
+    this.adjust();
     this.report(worker, 'lost');
     this.leave(worker, !this.stopping);
-    this.adjust();
   }
 
   private seeTo(worker: WorkerModel, { running, atStart, forced }: LossModel): void {
@@ -337,7 +346,7 @@ export class CrewModel {
     place.failures = !forced && (atStart || count === 0) ? place.failures + 1 : 0;
     const { kind } = replacement(place.failures);
     must(kind === 'start', 'a world loses no more workers than it can replace', () => place);
-    if (this.stopping || promote(place)) return;
+    if (this.closed || promote(place)) return;
     if (worker.retired || this.filled >= this.target) this.slots = this.slots.filter((each) => each !== place);
     else place.waiting = true;
   }

@@ -42,7 +42,7 @@ export function keyOf(world: World): string {
   const { plan, books, feeds, workers, crew, timers, echo, budget } = world;
   const rank = ranks(books, plan.nextTask);
   let key = `${keyOfPlan(plan, books, rank, world.script.feeds.length > 1)}#${keyOfFates(books)}#${crew.nextWorker},${Object.values(budget).join('')},${crew.target}${letter(world.said)}`;
-  key += when(world.ending, 'e') + when(crew.stopping, 's') + when(world.finished, 'f');
+  key += when(world.ending, 'e') + when(crew.stopping, 's') + when(crew.closed, 'c') + when(world.finished, 'f');
   if (echo) key += `echo${echo.worker}:${echo.frame.answers.map(({ lease }) => lease).join()}`;
   for (const feed of feeds) {
     const { phase, delivered, credits, source, member, backlog, isOver, cut, cancelsLeft, taken, script } = feed;

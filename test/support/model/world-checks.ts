@@ -6,7 +6,7 @@ import { leasesOf, unbegun } from './worker-model.js';
 import type { World } from './world.js';
 
 /** Checks what must hold when the verdict is `stop` or `complete`: no work is left anywhere. Uses the books, not the ledger. */
-export function checkVerdict({ said, feeds, plan, books, timers, workers }: World): void {
+export function checkVerdict({ said, feeds, plan, books, timers, workers, crew }: World): void {
   const facts = () => ({ said, feeds: feeds.map(({ phase, source }) => [phase, source]), fates: books.fates });
   const sourcesAreClosed = feeds.every(({ phase, source }) => phase === 'new' || source !== 'open');
   must(sourcesAreClosed, 'nobody goes while a source is open', facts);
@@ -26,6 +26,7 @@ export function checkVerdict({ said, feeds, plan, books, timers, workers }: Worl
     const mayGo = member === undefined || reportedIn.includes(member) || isForced;
     must(mayGo, `nobody is passed over at ${said}`, () => member);
   }
+  must(said !== 'complete' || crew.isEmpty, 'no completion while a worker is there or due', facts);
   const everythingIsTaken = feeds.every(({ phase }) => phase !== 'open');
   must(said !== 'complete' || everythingIsTaken, 'no completion before the last result is taken', facts);
 }

@@ -14,7 +14,7 @@ import { scanTimeouts, type TimeoutScanResult } from '../../../src/dispatch/time
 import { NO_KEY } from '../../../src/queue/key-and-priority.js';
 import { makeQueue } from '../../../src/queue/make-queue.js';
 import { quorumOf } from '../../../src/quorum/quorum-members.js';
-import { newVerdicts, type RunProgress, type Verdict, verdict } from '../../../src/quorum/termination.js';
+import { type RunProgress, type Verdict, verdict } from '../../../src/quorum/termination.js';
 import { tagOf } from '../../../src/wire/shared-lease-state.js';
 import { checkAnswers } from './answers.js';
 import { blameFor, checkBlame } from './blame.js';
@@ -275,7 +275,6 @@ export class World implements CrewModelEvents {
 
   close(): void {
     this.beginEnd();
-    this.finish();
     this.dispatch({ type: 'resumed' });
   }
 
@@ -288,11 +287,16 @@ export class World implements CrewModelEvents {
   /** Updates the verdict, as `termination` does on every change of the quorum or of the run's progress. */
   reported(): void {
     if (!this.ending) return;
-    for (const news of newVerdicts(this.said, verdict(quorumOf(this.members()), this.accounts))) {
-      this.said = news;
+    const now = () => verdict(quorumOf(this.members()), this.accounts);
+    if (this.said === 'wait' && now() !== 'wait') {
+      this.said = 'stop';
       checkVerdict(this);
-      if (news === 'stop') this.crew.stop();
-      else this.finish();
+      this.crew.stop();
+    }
+    if (this.said === 'stop' && now() === 'complete') {
+      this.said = 'complete';
+      checkVerdict(this);
+      this.finished = true;
     }
   }
 
@@ -500,12 +504,8 @@ export class World implements CrewModelEvents {
       drained: this.feeds.every(({ phase }) => phase !== 'open'),
       abandoned: hasAbandoned(this.plan),
     };
+    if (this.accounts.quiet) this.crew.stopReplacing();
     this.reported();
-    this.finish();
-  }
-
-  private finish(): void {
-    if (this.said === 'complete' && this.crew.isEmpty) this.finished = true;
   }
 
   private report(change: () => void): void {

@@ -8,10 +8,11 @@ describe('a worker that is lost', () => {
     const crewing = new Crewing().allReady();
     crewing.said();
     crewing.link(1).dies();
-    expect(crewing.said()).toEqual(['lost 1', '1 is lost', 'left 1, struck off']);
+    expect(crewing.said()).toEqual(['lost 1', 'joined 2', '1 is lost', 'left 1, struck off']);
     expect(crewing.crew.isEmpty).toBe(false);
     crewing.pass(0);
-    expect(crewing.said()).toEqual(['joined 2']);
+    expect(crewing.said()).toEqual([]);
+    expect(crewing.link(2).id).toBe(2);
   });
 
   it('is replaced after a wait when it was the second in a row, and its place is given up after the third', () => {
@@ -103,12 +104,13 @@ describe('a worker that is ended because of a task', () => {
     expect(crewing.link(1).terminations).toBe(1);
     expect(crewing.said()).toEqual([]);
     crewing.link(1).exits();
-    expect(crewing.said()).toEqual(['lost 1', '1 is lost', 'left 1, struck off']);
+    expect(crewing.said()).toEqual(['lost 1', 'joined 2', '1 is lost', 'left 1, struck off']);
     expect(crewing.losses).toEqual([
       { reason: 'did not give up task 0', exitCode: undefined, cause: undefined, atStart: false, forced: true },
     ]);
     crewing.pass(0);
-    expect(crewing.said()).toEqual(['joined 2']);
+    expect(crewing.said()).toEqual([]);
+    expect(crewing.link(2).id).toBe(2);
   });
 
   it('never costs its place, however often', () => {

@@ -431,7 +431,7 @@ describe('recycling without overlap', () => {
     crewing.link(1).answers(1);
     expect(crewing.said()).toEqual(['frame 1 outcomes', 'frame 1 outcomes', '1 is idle', '1 is stopping']);
     crewing.link(1).stops();
-    expect(crewing.said()).toEqual(['frame 1 stopped', '1 is stopped', 'left 1, struck off', 'joined 2']);
+    expect(crewing.said()).toEqual(['frame 1 stopped', 'joined 2', '1 is stopped', 'left 1, struck off']);
     expect(crewing.losses).toEqual([]);
   });
 

@@ -67,8 +67,9 @@ describe('an elastic crew that grows', () => {
     crewing.crew.setWantedWorkers(1);
     crewing.said();
     crewing.link(2).dies();
-    expect(crewing.said()).toEqual(['lost 2', '2 is lost', 'left 2, struck off']);
+    expect(crewing.said()).toEqual(['lost 2', 'joined 3', '2 is lost', 'left 2, struck off']);
     crewing.pass(1_000);
+    expect(crewing.said()).toEqual(['cancelled 3']);
     expect(crewing.links).toHaveLength(2);
     crewing.link(1).dies();
     crewing.pass(0);

@@ -223,15 +223,16 @@ describe('stopping', () => {
     expect(crewing.link(1).terminations).toBe(1);
   });
 
-  it('says nothing more of one that has stopped already', () => {
+  it('reports a worker as stopped only when its thread is gone', () => {
     const crewing = new Crewing({ size: { min: 2, max: 2 } }).allReady();
     crewing.crew.stop();
-    crewing.link(1).saysStopped();
     crewing.said();
+    crewing.link(1).saysStopped();
     crewing.crew.stop([]);
-    expect(crewing.said()).toEqual([]);
-    expect(crewing.link(1).heard).toEqual(['stop']);
+    expect(crewing.said()).toEqual(['frame 1 stopped']);
     expect(crewing.link(2).heard).toEqual(['stop', 'stop']);
+    crewing.link(1).exits();
+    expect(crewing.said()).toEqual(['1 is stopped', 'left 1']);
   });
 
   it('keeps the ready of a worker to itself that was told to stop while it was starting', () => {
@@ -262,7 +263,7 @@ describe('stopping', () => {
   });
 
   it('can be told in the middle of anything that it says', () => {
-    for (const line of ['joined 2', '1 is idle', 'lost 1', 'left 1, struck off']) {
+    for (const line of ['joined 2', '1 is idle', 'lost 1', 'joined 3', 'left 1, struck off']) {
       const crewing = new Crewing({ size: { min: 1, max: 2 } });
       crewing.whenLogged = (said) => {
         if (said !== line) return;
@@ -276,7 +277,8 @@ describe('stopping', () => {
       for (const link of crewing.links) if (link.heard.includes('stop')) link.stops();
       crewing.pass(1_000);
       expect(crewing.crew.isEmpty, line).toBe(true);
-      expect(crewing.log, line).not.toContain('joined 3');
+      expect(crewing.links.length, line).toBeLessThan(3);
+      expect(crewing.log.includes('cancelled 3'), line).toBe(crewing.log.includes('joined 3'));
       if (line === '1 is idle') expect(crewing.log).not.toContain('frame 1 ready');
     }
   });

@@ -138,6 +138,7 @@ export class Crewing {
       },
       {
         joined: (id) => note(`joined ${id}`),
+        startCancelled: (id) => note(`cancelled ${id}`),
         frame: (id, { type }) => note(`frame ${id} ${type}`),
         state: (id, state) => note(`${id} is ${state}`),
         lost: (id, loss) => {

@@ -34,7 +34,7 @@ test('a worker that is replaced is struck off, and one that is not stays as lost
   attendance.workerJoined(2);
   attendance.workerIs(1, 'lost');
   attendance.workerIs(2, 'lost');
-  attendance.workerReplaced(1);
+  attendance.removeWorker(1);
   expect(latest()).toEqual(['worker-2 lost']);
   expect(attendance.workerStatus()).toMatchObject([{ id: 2, state: 'lost' }]);
 });
@@ -51,7 +51,7 @@ test('nothing is heard of workers that are not on the roll', () => {
   const { attendance, latest } = watched();
   attendance.workerIs(9, 'idle');
   attendance.workerAnswered(9, 1, 1);
-  attendance.workerReplaced(9);
+  attendance.removeWorker(9);
   expect(latest()).toEqual([]);
   expect(attendance.workerStatus()).toEqual([]);
 });

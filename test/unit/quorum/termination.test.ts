@@ -1,7 +1,8 @@
+import { BehaviorSubject, type Observable, shareReplay } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { MemberState } from '../../../src/contract/quorum.js';
 import { quorumOf } from '../../../src/quorum/quorum-members.js';
-import { newVerdicts, type RunProgress, termination, verdict } from '../../../src/quorum/termination.js';
+import { type RunProgress, termination, verdict } from '../../../src/quorum/termination.js';
 import { marbles } from './marbles.js';
 
 const of = (...states: MemberState[]) => quorumOf(states.map((state, i) => ({ id: `${i}`, kind: 'worker', state })));
@@ -22,10 +23,13 @@ const ACCOUNTS: Record<string, RunProgress> = {
 };
 const VERDICTS = { S: 'stop', C: 'complete' };
 
+/** Like the streams of a pool, it emits its latest value on subscription. */
+const replayed = <V>(values$: Observable<V>) => values$.pipe(shareReplay(1));
+
 /** Checks the verdicts for streams of quorums and accounts. */
 function says(quorums: string, accounts: string, verdicts: string): void {
   marbles(({ cold, expectObservable }) => {
-    const end$ = termination(cold(quorums, QUORUMS), cold(accounts, ACCOUNTS));
+    const end$ = termination(replayed(cold(quorums, QUORUMS)), replayed(cold(accounts, ACCOUNTS)));
     expectObservable(end$).toBe(verdicts, VERDICTS);
   });
 }
@@ -51,7 +55,7 @@ describe('termination', () => {
 
   test('takes nothing back when a word that was on its way says busy', () => says('i-b-i-s', 'd------', 'S-----(C|)'));
 
-  test('tells everybody to stop even if all that are on the roll are gone: a replacement may be on its way', () => {
+  test('tells everybody to stop even if all that are on the roll are gone', () => {
     says('l--', 'o-d', '--(SC|)');
     says('n--', 'o-d', '--(SC|)');
   });
@@ -61,21 +65,19 @@ describe('termination', () => {
 
   test('completes once, whatever is said afterwards', () => says('i-s-b-s', 'd------', 'S-(C|)'));
 
-  test('begins anew for each subscriber', () =>
-    marbles(({ cold, expectObservable }) => {
-      const end$ = termination(cold('i-s', QUORUMS), cold('d--', ACCOUNTS));
-      expectObservable(end$).toBe('S-(C|)', VERDICTS);
-      expectObservable(end$, '---^').toBe('---S-(C|)', VERDICTS);
-    }));
-
-  test('lets go of both when it has completed', () =>
-    marbles(({ hot, expectObservable, expectSubscriptions }) => {
-      const quorum$ = hot('i-s--', QUORUMS);
-      const accounts$ = hot('d----', ACCOUNTS);
-      expectObservable(termination(quorum$, accounts$)).toBe('S-(C|)', VERDICTS);
-      expectSubscriptions(quorum$.subscriptions).toBe('^-!');
-      expectSubscriptions(accounts$.subscriptions).toBe('^-!');
-    }));
+  test('waits for a member that joins when all are told to stop, then lets go of both streams', () => {
+    const quorum$ = new BehaviorSubject(QUORUMS.n);
+    const accounts$ = new BehaviorSubject({ quiet: true, drained: true });
+    const said: string[] = [];
+    termination(quorum$, accounts$).subscribe((verdict) => {
+      said.push(verdict);
+      if (verdict === 'stop') quorum$.next(QUORUMS.t);
+    });
+    expect(said).toEqual(['stop']);
+    quorum$.next(QUORUMS.s);
+    expect(said).toEqual(['stop', 'complete']);
+    expect([quorum$.observed, accounts$.observed]).toEqual([false, false]);
+  });
 });
 
 describe('a verdict', () => {
@@ -92,17 +94,5 @@ describe('a verdict', () => {
     ['complete', 'l', 'd'],
   ] as const)('is %s for quorum %s and accounts %s', (expected, quorum, accounts) => {
     expect(verdict(QUORUMS[quorum], ACCOUNTS[accounts] as RunProgress)).toBe(expected);
-  });
-
-  test('only goes forward', () => {
-    expect(newVerdicts('stop', 'wait')).toEqual([]);
-    expect(newVerdicts('complete', 'stop')).toEqual([]);
-    expect(newVerdicts('stop', 'stop')).toEqual([]);
-    expect(newVerdicts('wait', 'stop')).toEqual(['stop']);
-    expect(newVerdicts('stop', 'complete')).toEqual(['complete']);
-  });
-
-  test('passes over nothing', () => {
-    expect(newVerdicts('wait', 'complete')).toEqual(['stop', 'complete']);
   });
 });

@@ -1,0 +1,67 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { Worker } from 'node:worker_threads';
+import { workerPool } from 'rearguard';
+import { tap } from 'rxjs';
+import { expect, it, onTestFinished } from 'vitest';
+import { expectNothingLeftBehind } from '../support/footprint.js';
+import { all, anyWorker, closed, type Deed, echoes, open, until, workersIn } from '../support/mission.js';
+
+expectNothingLeftBehind();
+
+/** Collects what is published on a diagnostics channel during the test. */
+function published<M>(channel: string): M[] {
+  const messages: M[] = [];
+  const collect = (message: unknown): void => void messages.push(message as M);
+  subscribe(channel, collect);
+  onTestFinished(() => void unsubscribe(channel, collect));
+  return messages;
+}
+
+const EXIT = { do: 'exit', code: 3 };
+const ONCE = { maxAttempts: 1 };
+const ENDS = [
+  ['crashes', {}, EXIT],
+  ['is recycled without overlap', { recycle: { afterTasks: 1, overlap: false } }, { do: 'echo' }],
+] as const;
+
+it('completes only after every thread has exited and observers were told', async () => {
+  const threads = published<{ worker: Worker }>('worker_threads');
+  const stopped = published('rearguard:worker:stopped');
+  // These threads go on for a while after the frame `stopped`.
+  const setupData = { holdsThread: true };
+  const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(4), worker: anyWorker, size: 2, setupData });
+  let atTheEnd: unknown;
+  const complete = (): void => {
+    atTheEnd = { threadIds: threads.map(({ worker }) => worker.threadId), stopped: stopped.length };
+  };
+  await all(pool$.pipe(tap({ complete })));
+  expect(atTheEnd).toEqual({ threadIds: [-1, -1], stopped: 2 });
+});
+
+it.each(ENDS)('never says allStopped between a worker that %s and its replacement', async (_, options, task) => {
+  const pool = open({ size: 1, ...options });
+  const said = new Set<boolean>();
+  pool.quorum$.subscribe(({ allStopped }) => said.add(allStopped));
+  await all(pool.outcomes([task], ONCE));
+  await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(2));
+  expect([...said]).toEqual([false]);
+  await closed(pool);
+});
+
+it.each(ENDS)(
+  'starts no replacement for a worker that %s with the last task of a closing pool',
+  async (_, options, task) => {
+    const threads = published('worker_threads');
+    const pool = open({ size: 1, ...options });
+    await Promise.all([all(pool.outcomes([task], ONCE)), closed(pool)]);
+    expect(threads).toHaveLength(1);
+  },
+);
+
+it('cancels a replacement that is due when the pool is closed', async () => {
+  const threads = published('worker_threads');
+  const pool = open({ size: 1 });
+  const isDue = until(pool.quorum$, (quorum) => workersIn(quorum, 'starting').includes(2));
+  await Promise.all([all(pool.outcomes([EXIT], ONCE)), isDue.then(() => closed(pool))]);
+  expect(threads).toHaveLength(1);
+});
