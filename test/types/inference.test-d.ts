@@ -2,6 +2,7 @@ import {
   fromDemand,
   type Outcome,
   openPool,
+  type PausableObservable,
   type Pool,
   type PoolStatus,
   type Quorum,
@@ -58,8 +59,8 @@ workerPool<number, number>({
 
 const pool = openPool<number, string>(url, { size: 2 });
 expectTypeOf(pool.run(1)).toEqualTypeOf<Promise<string>>();
-expectTypeOf(pool.solve([1])).toEqualTypeOf<Observable<string>>();
-expectTypeOf(pool.outcomes([1])).toEqualTypeOf<Observable<Outcome<number, string>>>();
+expectTypeOf(pool.solve([1])).toEqualTypeOf<PausableObservable<string>>();
+expectTypeOf(pool.outcomes([1])).toEqualTypeOf<PausableObservable<Outcome<number, string>>>();
 expectTypeOf(pool.status$).toEqualTypeOf<Observable<PoolStatus>>();
 expectTypeOf(pool.quorum$).toEqualTypeOf<Observable<Quorum>>();
 expectTypeOf(pool.close()).toEqualTypeOf<Promise<void>>();

@@ -1,4 +1,4 @@
-import { type DeadLetter, openPool, solveWith, type WorkerPool, workerPool } from 'rearguard';
+import { type DeadLetter, openPool, type PausableObservable, solveWith, type WorkerPool, workerPool } from 'rearguard';
 import { type Observable, of, Subject } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -19,10 +19,10 @@ expectTypeOf(of('a').pipe(solveWith(length, { processResult: even }))).toEqualTy
 expectTypeOf(of('a').pipe(solveWith(length, { processResult: evenLater }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of('a').pipe(solveWith(pool, { processResult: even }))).toEqualTypeOf<Observable<boolean>>();
 expectTypeOf(of('a').pipe(solveWith(pool, { processResult: evenLater }))).toEqualTypeOf<Observable<string>>();
-expectTypeOf(pool.solve(['a'], { processResult: even })).toEqualTypeOf<Observable<boolean>>();
+expectTypeOf(pool.solve(['a'], { processResult: even })).toEqualTypeOf<PausableObservable<boolean>>();
 expectTypeOf(pool.iterate(['a'], { processResult: evenLater })).toEqualTypeOf<AsyncIterableIterator<string>>();
 expectTypeOf(pool.transform({ processResult: even })).toEqualTypeOf<TransformStream<string, boolean>>();
-expectTypeOf(pool.solve(['a'], { processResult: () => undefined })).toEqualTypeOf<Observable<undefined>>();
+expectTypeOf(pool.solve(['a'], { processResult: () => undefined })).toEqualTypeOf<PausableObservable<undefined>>();
 expectTypeOf(
   workerPool<string, number, Date>({ scheduler: ['a'], worker: url, processResult: (n) => new Date(n) }),
 ).toEqualTypeOf<WorkerPool<Date>>();

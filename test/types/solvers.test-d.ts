@@ -1,5 +1,13 @@
 import { Worker } from 'node:worker_threads';
-import { drainOnSignals, openPool, solveWith, type WorkerOf, type WorkerPool, workerPool } from 'rearguard';
+import {
+  drainOnSignals,
+  openPool,
+  type PausableObservable,
+  solveWith,
+  type WorkerOf,
+  type WorkerPool,
+  workerPool,
+} from 'rearguard';
 import { natsPool, serveWorkers } from 'rearguard/nats';
 import { exposeBatchSolver, exposeSolvers } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
@@ -26,9 +34,9 @@ expectTypeOf(openPool(factory)).toEqualTypeOf(pool);
 expectTypeOf(openPool(named)).toEqualTypeOf(pool);
 expectTypeOf(pool.call.text(1, { timeout: 1 })).toEqualTypeOf<Promise<string>>();
 expectTypeOf(pool.run('', { solver: 'words' })).toEqualTypeOf<Promise<string[]>>();
-expectTypeOf(pool.solve([''], { solver: 'digits' })).toEqualTypeOf<Observable<number>>();
+expectTypeOf(pool.solve([''], { solver: 'digits' })).toEqualTypeOf<PausableObservable<number>>();
 expectTypeOf(pool.solve([1], { solver: 'text', processResult: (text, n) => text.length > n })).toEqualTypeOf<
-  Observable<boolean>
+  PausableObservable<boolean>
 >();
 expectTypeOf(workerPool<Named, 'text'>({ scheduler: [1], worker: url, solver: 'text' })).toEqualTypeOf<
   WorkerPool<string>

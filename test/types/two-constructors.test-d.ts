@@ -13,8 +13,8 @@ type File = typeof import('./worker.js');
 type Named = { default: typeof named };
 type Batch = { default: typeof batch };
 
-// Every option has a place: at the controller or at the hosts.
-type OfHosts = keyof ServeWorkersOptions;
+// Every option has a place: at the controller or at the hosts. But a host has the slots that it announced, and no spare ones.
+type OfHosts = keyof ServeWorkersOptions | 'spareWorkers';
 expectTypeOf<Exclude<keyof WorkerPoolOptions<1, 2>, keyof NatsPoolOptions<1, 2> | OfHosts>>().toBeNever();
 expectTypeOf<Exclude<keyof OpenPoolOptions, keyof OpenNatsPoolOptions | OfHosts>>().toBeNever();
 

@@ -1,5 +1,14 @@
 import { Worker } from 'node:worker_threads';
-import { fromThread, openPool, type Pool, solveWith, type WorkerInput, type WorkerPool, workerPool } from 'rearguard';
+import {
+  fromThread,
+  openPool,
+  type PausableObservable,
+  type Pool,
+  solveWith,
+  type WorkerInput,
+  type WorkerPool,
+  workerPool,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver, type SolverModule } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
@@ -33,7 +42,7 @@ expectTypeOf(openPool<Sum>(({ a, b }: Terms) => `${a + b}`)).toEqualTypeOf<Pool<
 // The pool of a file, wherever its tasks come from and its results go.
 const sums = openPool<Sum>(url);
 expectTypeOf(sums.run({ a: 1, b: 2 })).toEqualTypeOf<Promise<string>>();
-expectTypeOf(sums.solve(terms)).toEqualTypeOf<Observable<string>>();
+expectTypeOf(sums.solve(terms)).toEqualTypeOf<PausableObservable<string>>();
 expectTypeOf(sums.iterate(terms)).toEqualTypeOf<AsyncIterableIterator<string>>();
 expectTypeOf(sums.transform()).toEqualTypeOf<TransformStream<Terms, string>>();
 expectTypeOf(of(...terms).pipe(solveWith(sums))).toEqualTypeOf<Observable<string>>();
