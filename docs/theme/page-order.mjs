@@ -8,6 +8,7 @@ export const GROUPS = {
   'Getting started': ['guides/getting-started.md'],
   Guides: [
     'guides/recipes.md',
+    'guides/pipelines.md',
     'guides/schedulers.md',
     'guides/workers.md',
     'guides/consuming.md',

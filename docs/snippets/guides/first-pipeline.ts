@@ -1,9 +1,9 @@
-import { solveWith } from 'rearguard';
-import { from, map, reduce } from 'rxjs';
+import { pullFrom, solveWith } from 'rearguard';
+import { map, reduce } from 'rxjs';
 
 const worker = new URL('./words.worker.js', import.meta.url);
 
-from(['one task', 'and another task'])
+pullFrom(['one task', 'and another task'])
   .pipe(
     map((text) => `${text}, in a pipeline`),
     solveWith<string, number>(worker),

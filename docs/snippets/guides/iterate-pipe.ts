@@ -1,4 +1,5 @@
-import { workerPool } from 'rearguard';
+import { pullFrom, workerPool } from 'rearguard';
+import { map } from 'rxjs';
 
 const counts$ = workerPool<string, number>({
   scheduler: ['one', 'two words', 'and three more'],
@@ -7,3 +8,6 @@ const counts$ = workerPool<string, number>({
 });
 
 for await (const count of counts$) console.log(count);
+
+const lines$ = counts$.pipe(map((count) => `words: ${count}`));
+for await (const line of pullFrom(lines$)) console.log(line);

@@ -164,6 +164,10 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('ordered')).toEqual({ count: 2_000, inOrder: true });
   });
 
+  test("the browser's own Observable takes results, and ends the pool when it leaves", async () => {
+    expect(await run('platformObservable')).toEqual(variant.browser === 'chromium' ? [0, 1, 2] : undefined);
+  });
+
   test('every child task is solved before the end', async () => {
     expect(await run('childTasks')).toBe(1_023);
   });

@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
-import { fromDemand, openPool, type Scheduler, workerPool } from 'rearguard';
-import { concatMap, delay, from, type Observable, of, take, tap } from 'rxjs';
+import { fromDemand, mapAsync, openPool, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
+import { concatMap, delay, filter, from, type Observable, of, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { drawMarbles } from '../../../scripts/draw-marbles.mjs';
-import { Film, FRAME_MS } from './marbles/film.js';
+import { Film, FRAME_MS, type Script } from './marbles/film.js';
 import { filesIn, PAGES, read, root } from './pages.js';
 
 beforeEach(() => {
@@ -175,20 +175,44 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   'from-demand': (film) => {
     const asked = film.marbles('demand$');
     const given = film.marbles('tasks');
-    const worker = film.workers(1, { a: 4, b: 4, c: 4, d: 4, e: 4 });
-    const left = [...'abcde'];
+    const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3, f: 3, g: 3, h: 3, i: 3 });
+    const left = [...'abcdefghi'];
     const scheduler: Scheduler<string> = fromDemand((demand$) =>
       demand$.pipe(
         tap((count) => asked(String(count))),
         concatMap((count) => from(left.splice(0, count))),
-        take(5),
+        take(9),
         tap({ next: given, complete: () => given('|') }),
       ),
     );
     film
-      .show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, queueCapacity: 2, batch: 1 }))
+      .show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, queueCapacity: 4, batch: 1 }))
       .subscribe();
-    return film.develop('fromDemand: no more than was asked for', 21);
+    return film.develop('fromDemand: asked when the queue is half empty', 30);
+  },
+
+  pause: (film) => {
+    const source$ = pullFrom(pulled('abcxdeyfg', film.marbles('pullFrom')));
+    const kept$ = film.show('filter', source$.pipe(filter((letter) => letter < 'x')));
+    const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3, f: 3, g: 3 });
+    // A limit below 16 lowers the high mark, so that the picture stays small.
+    const options = { size: 1, queueCapacity: 1, batch: 1, overflow: { limit: 2 } };
+    film.show('solveWith', kept$.pipe(solveWith(worker, options))).subscribe();
+    return film.develop('A full stage pauses the source, across a filter', 24);
+  },
+
+  'map-async': (film) => {
+    const source$ = film.show('source', letters('abcd', 1));
+    const rows = [film.bars('call 1'), film.bars('call 2')];
+    const frames: Script = { a: 6, b: 2, c: 3, d: 5 };
+    const call = async (letter: string, { index }: { index: number }): Promise<string> => {
+      rows[index % 2]?.(letter);
+      await new Promise((resolve) => setTimeout(resolve, (frames[letter] ?? 1) * FRAME_MS));
+      rows[index % 2]?.('.');
+      return letter.toUpperCase();
+    };
+    film.show('mapAsync', source$.pipe(mapAsync(call, { concurrency: 2, ordered: true }))).subscribe();
+    return film.develop('mapAsync: concurrency 2, ordered', 16);
   },
 };
 

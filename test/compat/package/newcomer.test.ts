@@ -48,26 +48,24 @@ test('from a fresh checkout to a typed pool in which a faulty task is isolated',
   await type('npm init -y && npm pkg set type=module');
   await type('npm install ../rearguard-0.1.0.tgz rxjs');
 
-  // The first result.
+  // A pipe. The task that cannot be solved is named, and all others have their results.
+  paste('pipe.ts');
   paste('hash.worker.ts');
-  const pool = paste('pool.ts');
-  const packageHash = await type(
-    RUNS_TYPESCRIPT ? 'node pool.ts' : 'npx esbuild *.ts --outdir=dist && node dist/pool.js',
-  );
-  expect(packageHash).toMatch(/^[\da-f]{64}$/m);
-
-  // A stream of tasks. The one that cannot be solved is named, and all others have their results.
-  paste('stream.ts');
-  if (!RUNS_TYPESCRIPT) await type('npx esbuild *.ts --outdir=dist');
-  const { stdout: hashes, stderr: failures } = await promisify(exec)(
-    `node ${RUNS_TYPESCRIPT ? 'stream.ts' : 'dist/stream.js'}`,
-    { cwd: folder, env: userEnvironment() },
-  );
-  const lines = hashes.trimEnd().split('\n');
-  expect(lines.at(-1)).toBe('every task has its outcome');
-  for (const file of ['package.json', 'hash.worker.ts', 'pool.ts', 'stream.ts'])
+  const printed = await type(RUNS_TYPESCRIPT ? 'node pipe.ts' : 'npx esbuild *.ts --outdir=dist && node dist/pipe.js');
+  expect(printed).toMatch(/^every task has its outcome$/m);
+  expect(printed).toMatch(/^node_modules: .*EISDIR/m);
+  const lines = readFileSync(join(folder, 'hashes.txt'), 'utf8').split('\n');
+  for (const file of ['package.json', 'hash.worker.ts', 'pipe.ts'])
     expect(lines).toContainEqual(expect.stringMatching(new RegExp(`^[\\da-f]{64} ${file}$`)));
-  expect(failures).toMatch(/^node_modules: .*EISDIR/m);
+
+  // A single task.
+  const pool = paste('pool.ts');
+  if (!RUNS_TYPESCRIPT) await type('npx esbuild *.ts --outdir=dist');
+  const { stdout: packageHash } = await promisify(exec)(`node ${RUNS_TYPESCRIPT ? 'pool.ts' : 'dist/pool.js'}`, {
+    cwd: folder,
+    env: userEnvironment(),
+  });
+  expect(packageHash).toMatch(/^[\da-f]{64}$/m);
 
   // The pool is typed.
   const flags = '--noEmit --strict --module nodenext --target es2023 --allowImportingTsExtensions --skipLibCheck';
@@ -80,7 +78,7 @@ test('from a fresh checkout to a typed pool in which a faulty task is isolated',
       ({ stdout }: { stdout: string }) => stdout,
     );
   expect(await compile('pool.ts')).toBe('');
-  expect(await compile('stream.ts')).toBe('');
+  expect(await compile('pipe.ts')).toBe('');
   writeFileSync(join(folder, 'wrong.ts'), pool.replace("run('package.json')", 'run(42)'));
   expect(await compile('wrong.ts')).toMatch(
     /^wrong\.ts\(\d+,\d+\): error TS2345: Argument of type 'number' is not assignable to parameter of type 'string'/,

@@ -27,6 +27,19 @@ export async function ordered() {
   return { count: results.length, inOrder: results.every((n, at) => n === at) };
 }
 
+/** The browser's own Observable reads an endless pool, and leaves. Undefined in a browser that has none. */
+export async function platformObservable() {
+  const { Observable } = globalThis as {
+    Observable?: { from(source: unknown): { take(count: number): { toArray(): Promise<number[]> } } };
+  };
+  function* scheduler() {
+    for (let n = 0; ; n++) yield echo(n);
+  }
+  return Observable?.from(workerPool<Task, number>({ scheduler, worker: anyWorker, size: 1 }))
+    .take(3)
+    .toArray();
+}
+
 export async function childTasks() {
   const pool$ = workerPool<Task, number>({ scheduler: [{ do: 'tree', depth: 9 }], worker: anyWorker, size: 3 });
   return (await lastValueFrom(pool$.pipe(toArray()))).length;

@@ -22,6 +22,11 @@ export class Film {
     return this.row(label, 'marbles');
   }
 
+  /** A row of bars; returns what begins a bar with a letter, or ends it with `.`. */
+  bars(label: string): (symbol: string) => void {
+    return this.row(label, 'bars');
+  }
+
   /** A row for each worker; returns a double that shows there what it runs. */
   workers(
     size: number,

@@ -1,0 +1,65 @@
+// Makes the table of the guide "Pipelines". `npm run test:compat -- --project docs --update` writes it anew.
+import { fileURLToPath } from 'node:url';
+import * as rxjs from 'rxjs';
+import { beforeAll, expect, it } from 'vitest';
+import { withTable } from '../../support/generated-table.js';
+import { type Measure, measureAll, VALUES } from './operators/measure.js';
+import { HOLD_NOTHING, ROWS } from './operators/rows.js';
+import { read, root } from './pages.js';
+
+const PAGE = 'docs/guides/pipelines.md';
+const PIPES = ROWS.flatMap(({ pipes }) => pipes);
+const ADVICE = ROWS.flatMap(({ instead = [] }) => instead);
+
+let measures: Awaited<ReturnType<typeof measureAll>>;
+beforeAll(async () => {
+  measures = await measureAll([...new Set([...PIPES, ...ADVICE])]);
+});
+
+const isBounded = ({ held }: Measure): boolean => held < VALUES / 3;
+
+function verdictOn(code: string): string {
+  const { sudden, paced } = measures.get(code) as { sudden: Measure; paced: Measure };
+  if (!isBounded(paced)) return '**no**';
+  return isBounded(sudden) ? 'yes' : 'by time';
+}
+
+it('knows every operator and creation function of RxJS', () => {
+  const known = new Set([...HOLD_NOTHING, ...PIPES.flatMap((code) => code.match(/\w+(?=\()/g) ?? [])]);
+  const isClass = (name: string): boolean => /^[A-Z][a-z]/.test(name);
+  const names = Object.keys(rxjs).filter(
+    (name) => !isClass(name) && !/^(default|__esModule|module\.exports)$/.test(name),
+  );
+  expect(names).toContain('concatMap');
+  expect(names.filter((name) => !known.has(name))).toEqual([]);
+  expect(HOLD_NOTHING.filter((name) => !names.includes(name))).toEqual([]);
+});
+
+it('runs each pipe to its end, so none is bounded only because it stands still', () => {
+  const isThrough = ({ made, ending }: Measure): boolean => made >= VALUES && ending === 'complete';
+  expect([...measures].filter(([, { sudden, paced }]) => !isThrough(sudden) || !isThrough(paced))).toEqual([]);
+});
+
+it('advises only code that is bounded, and advises something for all that is not', () => {
+  expect(ADVICE.filter((code) => verdictOn(code) !== 'yes')).toEqual([]);
+  const withoutAdvice = ROWS.filter(({ instead }) => !instead).flatMap(({ pipes }) => pipes);
+  expect(withoutAdvice.filter((code) => verdictOn(code) !== 'yes')).toEqual([]);
+});
+
+it('shows what was measured', async () => {
+  const cell = (codes: readonly string[]): string => codes.map((code) => `\`${code}\``).join('<br>');
+  // A row whose pipes do not agree is split.
+  const rows = ROWS.flatMap(({ pipes, holds, instead = [] }) =>
+    [...new Set(pipes.map(verdictOn))].map((verdict) => [
+      cell(pipes.filter((code) => verdictOn(code) === verdict)),
+      verdict,
+      holds,
+      cell(instead),
+    ]),
+  );
+  const page = withTable(read(PAGE), 'operators', () => [
+    ['code', 'bounded', 'what it holds', 'write instead'],
+    ...rows,
+  ]);
+  await expect(page).toMatchFileSnapshot(fileURLToPath(new URL(PAGE, root)));
+});

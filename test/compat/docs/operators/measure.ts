@@ -1,0 +1,144 @@
+// Runs pipes in virtual time before a consumer that is first stuck and then slow, and counts the values that the garbage
+// collector cannot free. So it also sees what an operator keeps after it has passed it on.
+import { EventEmitter } from 'node:events';
+import { setFlagsFromString } from 'node:v8';
+import { compileFunction, runInNewContext } from 'node:vm';
+import { mapAsync, pullFrom } from 'rearguard';
+import * as rxjs from 'rxjs';
+import { vi } from 'vitest';
+
+const { concat, filter, ignoreElements, interval, map, of, Subject, take, takeUntil, throwError, timer } = rxjs;
+
+/** Number of values of a source. */
+export const VALUES = 300;
+/** A paced source gives so many values in a turn. The consumer takes one. */
+const PACE = 2;
+const TURNS_PER_COUNT = 100;
+const MAX_TURNS = 20 * VALUES;
+const FAILURE = new Error('the end of failing$');
+
+export interface Measure {
+  /** The most values that were in memory at a count. */
+  held: number;
+  made: number;
+  ending: unknown;
+}
+
+interface Clock {
+  readonly turn$: rxjs.Observable<number>;
+  readonly counted$: rxjs.Observable<void>;
+}
+
+/** Returns the names that the code of a row may use. Sources are paced, or give all their values in no time. */
+function namesFor(isPaced: boolean, { turn$, counted$ }: Clock, made: WeakRef<object>[]) {
+  const make = () => {
+    const value = { id: made.length };
+    made.push(new WeakRef(value));
+    return value;
+  };
+  const turn = () => rxjs.firstValueFrom(turn$);
+  function* values() {
+    for (let at = 0; at < VALUES; at++) yield make();
+  }
+  async function* paced(perTurn: number, turns = 1) {
+    for (let at = 0; at < VALUES; at++) {
+      for (let waited = 0; at % perTurn === 0 && waited < turns; waited++) await turn();
+      yield make();
+    }
+  }
+  // A source stays open until the next count, because operators let go of their values when it ends.
+  const open$ = counted$.pipe(take(1), ignoreElements());
+  const a$ = concat(isPaced ? pullFrom(() => paced(PACE)) : pullFrom(values), open$);
+  const slower$ = concat(
+    pullFrom(() => paced(1, 4)),
+    open$,
+  );
+  const emitter = new EventEmitter();
+  turn$.subscribe(() => emitter.listenerCount('data') > 0 && made.length < VALUES && emitter.emit('data', make()));
+  return {
+    a$,
+    b$: a$,
+    slower$,
+    slowerIterator: pullFrom(slower$)[Symbol.asyncIterator](),
+    failing$: concat(
+      a$,
+      throwError(() => FAILURE),
+    ),
+    tick$: interval(2),
+    n: VALUES,
+    emitter,
+    make,
+    values,
+    slow: (value: unknown) => timer(5).pipe(map(() => value)),
+    nextPage: () => (made.length < VALUES ? turn().then(make) : []),
+    newer: (_: unknown, value: unknown) => value,
+    isFirst: ({ id }: { id: number }) => id === 0,
+    connected: (source$: rxjs.Connectable<unknown>) => {
+      source$.connect();
+      return source$;
+    },
+  };
+}
+
+function start(code: string, isPaced: boolean, clock: Clock) {
+  const made: WeakRef<object>[] = [];
+  const names = { ...rxjs, mapAsync, pullFrom, ...namesFor(isPaced, clock, made) };
+  const parts = compileFunction(`return [${code}]`, Object.keys(names))(...Object.values(names));
+  const pipe$: rxjs.Observable<unknown> = rxjs.isObservable(parts[0]) ? parts[0] : names.a$.pipe(...(parts as []));
+  const measure: Measure = { held: 0, made: 0, ending: undefined };
+  const awake$ = clock.turn$.pipe(filter((turn) => turn > VALUES));
+  // The events of an emitter have no end.
+  const over$ = code.includes('emitter') ? awake$ : rxjs.NEVER;
+  pipe$
+    .pipe(
+      mapAsync((value) => concat(awake$.pipe(take(1), ignoreElements()), of(value))),
+      takeUntil(over$),
+    )
+    .subscribe({
+      complete: () => (measure.ending = 'complete'),
+      error: (error) => (measure.ending = error === FAILURE ? 'complete' : error),
+    });
+  const count = (): void => {
+    measure.made = made.length;
+    measure.held = Math.max(measure.held, made.filter((value) => value.deref()).length);
+  };
+  return { measure, count };
+}
+
+/** Measures all pipes in one run, so that they share the garbage collections. A turn is a millisecond. */
+export async function measureAll(codes: readonly string[]): Promise<Map<string, { sudden: Measure; paced: Measure }>> {
+  setFlagsFromString('--expose-gc');
+  const collect: () => void = runInNewContext('gc');
+  const realImmediate = setImmediate;
+  const settle = () => new Promise((resolve) => realImmediate(resolve));
+  const clock = { turn$: new Subject<number>(), counted$: new Subject<void>() };
+  vi.useFakeTimers({
+    toFake: [
+      'setTimeout',
+      'clearTimeout',
+      'setInterval',
+      'clearInterval',
+      'setImmediate',
+      'clearImmediate',
+      'Date',
+      'performance',
+    ],
+  });
+  try {
+    const runs = codes.map((code) => ({ code, sudden: start(code, false, clock), paced: start(code, true, clock) }));
+    const all = runs.flatMap(({ sudden, paced }) => [sudden, paced]);
+    for (let turn = 0; turn <= MAX_TURNS && all.some(({ measure }) => !measure.ending); turn++) {
+      await settle();
+      if (turn % TURNS_PER_COUNT === 0) {
+        collect();
+        for (const { count } of all) count();
+        clock.counted$.next();
+      }
+      clock.turn$.next(turn);
+      vi.advanceTimersByTime(1);
+    }
+    return new Map(runs.map(({ code, sudden, paced }) => [code, { sudden: sudden.measure, paced: paced.measure }]));
+  } finally {
+    vi.useRealTimers();
+  }
+}

@@ -1,0 +1,217 @@
+/** A row of the table in the guide "Pipelines". Whether its pipes are bounded is measured, not written here. */
+export interface Row {
+  /** Code: operators that are applied to `a$`, or an Observable. It may use RxJS and the names of `measure.ts`. */
+  readonly pipes: readonly string[];
+  readonly holds: string;
+  /** Code that must be bounded. */
+  readonly instead?: readonly string[];
+}
+
+export const ROWS: readonly Row[] = [
+  {
+    pipes: [
+      'bufferCount(3)',
+      'windowCount(5), mergeAll()',
+      'pairwise()',
+      'skipLast(5)',
+      'takeLast(5)',
+      'shareReplay(5)',
+      'publishReplay(5), refCount()',
+    ],
+    holds: 'as many values as you say',
+  },
+  {
+    pipes: [
+      'scan(newer)',
+      'reduce(newer)',
+      'last()',
+      'min()',
+      'max()',
+      'single(isFirst)',
+      'distinctUntilChanged()',
+      "distinctUntilKeyChanged('id')",
+    ],
+    holds: 'one value, or what your function collects',
+  },
+  {
+    pipes: [
+      'auditTime(5)',
+      'debounceTime(5)',
+      'sampleTime(5)',
+      'throttleTime(5)',
+      'audit(slow)',
+      'debounce(slow)',
+      'sample(tick$)',
+      'throttle(slow)',
+    ],
+    holds: 'one value; drops the others',
+  },
+  {
+    pipes: [
+      'switchMap(slow)',
+      'switchMapTo(b$)',
+      'map(slow), switchAll()',
+      'switchScan(slow, 0)',
+      'exhaustMap(slow)',
+      'map(slow), exhaustAll()',
+      'map(slow), exhaust()',
+    ],
+    holds: 'one inner source; drops the others',
+  },
+  {
+    pipes: ['concatMap((x) => [x, x])', 'mergeMap((x) => [x, x])', 'bufferCount(3), concatAll()'],
+    holds: 'nothing, because the inner sources end at once',
+  },
+  {
+    pipes: [
+      'merge(a$, b$)',
+      'mergeWith(b$)',
+      'concat(a$, b$)',
+      'concatWith(b$)',
+      'race(a$, b$)',
+      'raceWith(b$)',
+      'of(a$, b$).pipe(mergeAll())',
+      'timer(5).pipe(switchMap(() => a$))',
+      'defer(() => a$)',
+      'iif(() => true, a$, b$)',
+      'using(noop, () => a$)',
+      'subscribeOn(asyncScheduler)',
+    ],
+    holds: 'nothing; each source is paused',
+  },
+  {
+    pipes: [
+      'combineLatest([a$, b$])',
+      'combineLatestWith(b$)',
+      'of(a$, b$).pipe(combineLatestAll())',
+      'of(a$, b$).pipe(combineAll())',
+      'withLatestFrom(b$)',
+      'forkJoin([a$, b$])',
+    ],
+    holds: 'the latest value of each source',
+  },
+  {
+    pipes: [
+      'failing$.pipe(catchError(() => b$))',
+      'failing$.pipe(retry({ count: 1, delay: 5 }))',
+      'failing$.pipe(retryWhen(take(2)))',
+      'onErrorResumeNext(failing$, b$)',
+      'onErrorResumeNextWith(b$)',
+      'repeat(2)',
+      'repeatWhen(take(2))',
+      'NEVER.pipe(timeout({ first: 5, with: () => a$ }))',
+      'NEVER.pipe(timeoutWith(5, a$))',
+    ],
+    holds: 'nothing; the next source is paused too',
+  },
+  { pipes: ['takeUntil(NEVER)', 'skipUntil(of(0))'], holds: 'nothing' },
+  {
+    pipes: [
+      'share()',
+      'connect((x$) => merge(x$, x$))',
+      'connected(connectable(a$))',
+      'merge(...partition(a$, isFirst))',
+      'publish(), refCount()',
+      'publishBehavior(0), refCount()',
+      'publishLast(), refCount()',
+      'multicast(new Subject()), refCount()',
+    ],
+    holds: 'one value at most; the slowest subscriber counts',
+  },
+  {
+    pipes: [
+      'groupBy((x) => x.id % 5), mergeAll()',
+      'groupBy((x) => x.id % 5), mergeMap(mapAsync(slow))',
+      'window(tick$), mergeAll()',
+      'windowTime(5), mergeAll()',
+      'windowWhen(() => tick$), mergeAll()',
+      'windowToggle(of(0), () => NEVER), mergeAll()',
+    ],
+    holds: 'the open groups or windows',
+  },
+  {
+    pipes: ['delay(5)', 'delayWhen(slow)', 'observeOn(asyncScheduler)', 'share(), delay(5)'],
+    holds: 'all values that arrive during the delay',
+    instead: ['mapAsync(slow, { concurrency: 10, ordered: true })'],
+  },
+  {
+    pipes: [
+      'bufferTime(2)',
+      'buffer(tick$)',
+      'bufferWhen(() => tick$)',
+      'bufferToggle(tick$.pipe(startWith(0)), () => tick$)',
+    ],
+    holds: 'all values of a period; emits empty arrays in a pause',
+    instead: ['bufferTime(2, null, 3), filter((xs) => xs.length > 0)'],
+  },
+  {
+    pipes: ['mergeMap(slow)', 'flatMap(slow)', 'map(slow), mergeAll()', 'mergeScan((_, x) => slow(x), 0)'],
+    holds: 'all calls that have begun',
+    instead: ['mapAsync(slow, { concurrency: 10 })'],
+  },
+  {
+    pipes: ['concatMap(slow)', 'concatMapTo(slow(0))', 'map(slow), concatAll()'],
+    holds: 'all values that wait for their call',
+    instead: ['mapAsync(slow)'],
+  },
+  {
+    pipes: ['mergeMap(slow, 2)', 'mergeMapTo(slow(0), 2)', 'map(slow), mergeAll(2)'],
+    holds: 'all values that wait for their call',
+    instead: ['mapAsync(slow, { concurrency: 2 })'],
+  },
+  {
+    pipes: [
+      'zip(a$, slower$)',
+      'zipWith(slower$)',
+      'of(a$, slower$).pipe(zipAll())',
+      'sequenceEqual(slower$, () => true)',
+    ],
+    holds: 'all that one source is ahead; it does not wait for the other',
+    instead: ['mapAsync(async (x) => [x, (await slowerIterator.next()).value])'],
+  },
+  {
+    pipes: ['delay(5), share()', 'observeOn(asyncScheduler), share()', 'mergeMap(slow), share()'],
+    holds: 'a pause does not get past a `share` that follows an operator that emits later',
+    instead: ['mapAsync(slow, { concurrency: 10 }), share()'],
+  },
+  { pipes: ['toArray()'], holds: 'all values', instead: ['bufferCount(3)', 'reduce(newer)'] },
+  { pipes: ['distinct()'], holds: 'all keys', instead: ['distinct(undefined, tick$)', 'distinctUntilChanged()'] },
+  { pipes: ['shareReplay()', 'publishReplay(), refCount()'], holds: 'all values', instead: ['shareReplay(5)'] },
+  {
+    pipes: ['groupBy((x) => x), mergeAll()'],
+    holds: 'a group for each key',
+    instead: ['groupBy((x) => x, { duration: take(1) }), mergeAll()'],
+  },
+  {
+    pipes: [
+      'from(values())',
+      'scheduled(values(), asapScheduler)',
+      'range(0, n).pipe(map(make))',
+      'generate(0, (i) => i < n, (i) => i + 1).pipe(map(make))',
+    ],
+    holds: 'cannot be paused, so its values wait in the next stage',
+    instead: ['pullFrom(values)'],
+  },
+  {
+    pipes: ['of(0).pipe(expand(nextPage))'],
+    holds: 'cannot be paused',
+    instead: ['pullFrom(async function* () { yield* values(); })'],
+  },
+  {
+    pipes: ['interval(1).pipe(take(n), map(make))', "fromEvent(emitter, 'data')"],
+    holds: 'cannot be paused',
+    instead: ["pullFrom(fromEvent(emitter, 'data'), { overflow: { strategy: 'drop-oldest', limit: 10 } })"],
+  },
+];
+
+/** The exports of RxJS that hold no values of a source and subscribe to no inner source. */
+export const HOLD_NOTHING: readonly string[] = [
+  // Operators.
+  'count defaultIfEmpty dematerialize elementAt endWith every filter finalize find findIndex first ignoreElements',
+  'isEmpty map mapTo materialize pluck skip skipWhile startWith take takeWhile tap throwIfEmpty timeInterval timestamp',
+  // Sources that emit their arguments or events. Like `from` and `fromEvent`, they cannot be paused.
+  'animationFrames bindCallback bindNodeCallback empty EMPTY fromEventPattern never NEVER of pairs throwError timer',
+  // Neither operators nor creation functions.
+  'config firstValueFrom identity isObservable lastValueFrom noop observable pipe',
+  'animationFrame animationFrameScheduler asap asapScheduler async asyncScheduler queue queueScheduler',
+].flatMap((names) => names.split(' '));
