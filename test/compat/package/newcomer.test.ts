@@ -60,12 +60,15 @@ test('from a fresh checkout to a typed pool in which a faulty task is isolated',
 
   // A single task.
   const pool = paste('pool.ts');
+  // The guide "Pipelines" has one more program for this worker.
+  cpSync(join(ROOT, 'docs/snippets/readme/stream.ts'), join(folder, 'stream.ts'));
   if (!RUNS_TYPESCRIPT) await type('npx esbuild *.ts --outdir=dist');
-  const { stdout: packageHash } = await promisify(exec)(`node ${RUNS_TYPESCRIPT ? 'pool.ts' : 'dist/pool.js'}`, {
-    cwd: folder,
-    env: userEnvironment(),
-  });
-  expect(packageHash).toMatch(/^[\da-f]{64}$/m);
+  const run = async (name: string): Promise<string> => {
+    const file = RUNS_TYPESCRIPT ? `${name}.ts` : `dist/${name}.js`;
+    return (await promisify(exec)(`node ${file}`, { cwd: folder, env: userEnvironment() })).stdout;
+  };
+  expect(await run('pool')).toMatch(/^[\da-f]{64}$/m);
+  expect(await run('stream')).toMatch(/^[\da-f]{64} package\.json\n[\s\S]*^every task has its outcome$/m);
 
   // The pool is typed.
   const flags = '--noEmit --strict --module nodenext --target es2023 --allowImportingTsExtensions --skipLibCheck';

@@ -1,13 +1,14 @@
 // Runs pipes in virtual time before a consumer that is first stuck and then slow, and counts the values that the garbage
 // collector cannot free. So it also sees what an operator keeps after it has passed it on.
 import { EventEmitter } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { compileFunction, runInNewContext } from 'node:vm';
 import { mapAsync, pullFrom } from 'rearguard';
 import * as rxjs from 'rxjs';
 import { vi } from 'vitest';
 
-const { concat, filter, ignoreElements, interval, map, of, Subject, take, takeUntil, throwError, timer } = rxjs;
+const { concat, ignoreElements, interval, map, Subject, take, takeUntil, throwError, timer } = rxjs;
 
 /** Number of values of a source. */
 export const VALUES = 300;
@@ -24,37 +25,69 @@ export interface Measure {
   ending: unknown;
 }
 
-interface Clock {
-  readonly turn$: rxjs.Observable<number>;
-  readonly counted$: rxjs.Observable<void>;
+/** Virtual time in turns of a millisecond. The fake timers of Vitest are too slow for thousands of timers. */
+class Clock {
+  now = 0;
+  readonly counted$ = new Subject<void>();
+  /** Resolves at the next turn. */
+  turn: Promise<void>;
+  private resolveTurn = (): void => undefined;
+  private readonly timers = new Set<{ due: number; ms: number; work: () => void }>();
+
+  constructor() {
+    this.turn = new Promise((resolve) => (this.resolveTurn = resolve));
+    vi.useFakeTimers({ toFake: ['Date', 'performance'] });
+    // The schedulers of RxJS use no other timer.
+    vi.stubGlobal('setInterval', (work: () => void, ms: number) => {
+      const timer = { due: this.now + ms, ms, work };
+      this.timers.add(timer);
+      return timer;
+    });
+    vi.stubGlobal('clearInterval', (timer: never) => this.timers.delete(timer));
+  }
+
+  advance(): void {
+    this.now++;
+    vi.advanceTimersByTime(1);
+    this.resolveTurn();
+    this.turn = new Promise((resolve) => (this.resolveTurn = resolve));
+    for (const timer of [...this.timers]) {
+      if (timer.due > this.now || !this.timers.has(timer)) continue;
+      timer.due += timer.ms;
+      timer.work();
+    }
+  }
 }
 
 /** Returns the names that the code of a row may use. Sources are paced, or give all their values in no time. */
-function namesFor(isPaced: boolean, { turn$, counted$ }: Clock, made: WeakRef<object>[]) {
+function namesFor(isPaced: boolean, clock: Clock, made: WeakRef<object>[]) {
   const make = () => {
     const value = { id: made.length };
     made.push(new WeakRef(value));
     return value;
   };
-  const turn = () => rxjs.firstValueFrom(turn$);
   function* values() {
     for (let at = 0; at < VALUES; at++) yield make();
   }
   async function* paced(perTurn: number, turns = 1) {
     for (let at = 0; at < VALUES; at++) {
-      for (let waited = 0; at % perTurn === 0 && waited < turns; waited++) await turn();
+      for (let waited = 0; at % perTurn === 0 && waited < turns; waited++) await clock.turn;
       yield make();
     }
   }
   // A source stays open until the next count, because operators let go of their values when it ends.
-  const open$ = counted$.pipe(take(1), ignoreElements());
+  const open$ = clock.counted$.pipe(take(1), ignoreElements());
   const a$ = concat(isPaced ? pullFrom(() => paced(PACE)) : pullFrom(values), open$);
   const slower$ = concat(
     pullFrom(() => paced(1, 4)),
     open$,
   );
   const emitter = new EventEmitter();
-  turn$.subscribe(() => emitter.listenerCount('data') > 0 && made.length < VALUES && emitter.emit('data', make()));
+  emitter.once('newListener', () =>
+    interval(1)
+      .pipe(take(VALUES))
+      .subscribe(() => emitter.emit('data', make())),
+  );
   return {
     a$,
     b$: a$,
@@ -70,7 +103,7 @@ function namesFor(isPaced: boolean, { turn$, counted$ }: Clock, made: WeakRef<ob
     make,
     values,
     slow: (value: unknown) => timer(5).pipe(map(() => value)),
-    nextPage: () => (made.length < VALUES ? turn().then(make) : []),
+    nextPage: () => (made.length < VALUES ? clock.turn.then(make) : []),
     newer: (_: unknown, value: unknown) => value,
     isFirst: ({ id }: { id: number }) => id === 0,
     connected: (source$: rxjs.Connectable<unknown>) => {
@@ -86,12 +119,12 @@ function start(code: string, isPaced: boolean, clock: Clock) {
   const parts = compileFunction(`return [${code}]`, Object.keys(names))(...Object.values(names));
   const pipe$: rxjs.Observable<unknown> = rxjs.isObservable(parts[0]) ? parts[0] : names.a$.pipe(...(parts as []));
   const measure: Measure = { held: 0, made: 0, ending: undefined };
-  const awake$ = clock.turn$.pipe(filter((turn) => turn > VALUES));
+  const awake = rxjs.firstValueFrom(timer(VALUES + 1));
   // The events of an emitter have no end.
-  const over$ = code.includes('emitter') ? awake$ : rxjs.NEVER;
+  const over$ = code.includes('emitter') ? awake : rxjs.NEVER;
   pipe$
     .pipe(
-      mapAsync((value) => concat(awake$.pipe(take(1), ignoreElements()), of(value))),
+      mapAsync((value) => (clock.now > VALUES ? clock.turn : awake).then(() => value)),
       takeUntil(over$),
     )
     .subscribe({
@@ -105,40 +138,26 @@ function start(code: string, isPaced: boolean, clock: Clock) {
   return { measure, count };
 }
 
-/** Measures all pipes in one run, so that they share the garbage collections. A turn is a millisecond. */
+/** Measures all pipes in one run, so that they share the garbage collections. */
 export async function measureAll(codes: readonly string[]): Promise<Map<string, { sudden: Measure; paced: Measure }>> {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
-  const realImmediate = setImmediate;
-  const settle = () => new Promise((resolve) => realImmediate(resolve));
-  const clock = { turn$: new Subject<number>(), counted$: new Subject<void>() };
-  vi.useFakeTimers({
-    toFake: [
-      'setTimeout',
-      'clearTimeout',
-      'setInterval',
-      'clearInterval',
-      'setImmediate',
-      'clearImmediate',
-      'Date',
-      'performance',
-    ],
-  });
+  const clock = new Clock();
   try {
     const runs = codes.map((code) => ({ code, sudden: start(code, false, clock), paced: start(code, true, clock) }));
     const all = runs.flatMap(({ sudden, paced }) => [sudden, paced]);
     for (let turn = 0; turn <= MAX_TURNS && all.some(({ measure }) => !measure.ending); turn++) {
-      await settle();
+      await setImmediate();
       if (turn % TURNS_PER_COUNT === 0) {
         collect();
         for (const { count } of all) count();
         clock.counted$.next();
       }
-      clock.turn$.next(turn);
-      vi.advanceTimersByTime(1);
+      clock.advance();
     }
     return new Map(runs.map(({ code, sudden, paced }) => [code, { sudden: sudden.measure, paced: paced.measure }]));
   } finally {
     vi.useRealTimers();
+    vi.unstubAllGlobals();
   }
 }

@@ -130,7 +130,7 @@ export const ROWS: readonly Row[] = [
     holds: 'the open groups or windows',
   },
   {
-    pipes: ['delay(5)', 'delayWhen(slow)', 'observeOn(asyncScheduler)', 'share(), delay(5)'],
+    pipes: ['delay(5)', 'delayWhen(slow)', 'observeOn(asyncScheduler)', 'share(), delay(5)', 'delay(5), share()'],
     holds: 'all values that arrive during the delay',
     instead: ['mapAsync(slow, { concurrency: 10, ordered: true })'],
   },
@@ -168,11 +168,6 @@ export const ROWS: readonly Row[] = [
     ],
     holds: 'all that one source is ahead; it does not wait for the other',
     instead: ['mapAsync(async (x) => [x, (await slowerIterator.next()).value])'],
-  },
-  {
-    pipes: ['delay(5), share()', 'observeOn(asyncScheduler), share()', 'mergeMap(slow), share()'],
-    holds: 'a pause does not get past a `share` that follows an operator that emits later',
-    instead: ['mapAsync(slow, { concurrency: 10 }), share()'],
   },
   { pipes: ['toArray()'], holds: 'all values', instead: ['bufferCount(3)', 'reduce(newer)'] },
   { pipes: ['distinct()'], holds: 'all keys', instead: ['distinct(undefined, tick$)', 'distinctUntilChanged()'] },
