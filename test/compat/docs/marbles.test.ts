@@ -175,20 +175,20 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   'from-demand': (film) => {
     const asked = film.marbles('demand$');
     const given = film.marbles('tasks');
-    const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3, f: 3, g: 3, h: 3, i: 3 });
-    const left = [...'abcdefghi'];
+    const worker = film.workers(1, { a: 4, b: 4, c: 4, d: 4, e: 4 });
+    const left = [...'abcde'];
     const scheduler: Scheduler<string> = fromDemand((demand$) =>
       demand$.pipe(
         tap((count) => asked(String(count))),
         concatMap((count) => from(left.splice(0, count))),
-        take(9),
+        take(5),
         tap({ next: given, complete: () => given('|') }),
       ),
     );
     film
-      .show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, queueCapacity: 4, batch: 1 }))
+      .show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, queueCapacity: 2, batch: 1 }))
       .subscribe();
-    return film.develop('fromDemand: asked when the queue is half empty', 30);
+    return film.develop('fromDemand: no more than was asked for', 21);
   },
 
   pause: (film) => {
