@@ -26,9 +26,9 @@ async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Cen
   const unread: { path: string; error: unknown }[] = [];
   const interrupt = onInterrupt(() => progress.end());
 
-  const pool$ = workerPool<typeof import('./file.worker.js')>({
+  const pool$ = workerPool<typeof import('./gzip.worker.js')>({
     scheduler: () => walk(root, notes),
-    worker: new URL('./file.worker.js', import.meta.url),
+    worker: new URL('./gzip.worker.js', import.meta.url),
     size: workers,
     queueCapacity: 256,
     setupData: STREAM_ABOVE_BYTES,

@@ -1,5 +1,5 @@
 import { extname } from 'node:path';
-import type { FileFacts } from './file.worker.js';
+import type { FileFacts } from './gzip.worker.js';
 
 /** What files of one type add up to. */
 export interface TypeSum {

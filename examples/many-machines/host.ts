@@ -7,7 +7,7 @@ const [connection = 'nats://127.0.0.1:4222', workers] = process.argv.slice(2);
 const host = serveWorkers({
   connection,
   name: 'census',
-  worker: new URL('../census/file.worker.js', import.meta.url),
+  worker: new URL('../census/gzip.worker.js', import.meta.url),
   size: workers === undefined ? undefined : Number(workers),
   setupData: 2 ** 20,
 });

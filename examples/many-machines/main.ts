@@ -31,7 +31,7 @@ async function takeCensus({ root, hosts: count, workers, kill }: ManyMachinesOpt
   const interrupt = onInterrupt(() => progress.end());
   const hosts = new Hosts(count, server.url, workers);
 
-  const pool$ = natsPool<typeof import('../census/file.worker.js')>({
+  const pool$ = natsPool<typeof import('../census/gzip.worker.js')>({
     connection: server.url,
     name: 'census',
     scheduler: (from) => filesFrom(from, root, notes),
