@@ -5,25 +5,28 @@ import { join } from 'node:path';
 import { type FileJournal, fileJournal } from 'rearguard/journal';
 
 /** What was read of a folder so far. It is kept until the census is complete, so that a killed one can go on. */
-export interface CensusJournal {
-  readonly journal: FileJournal;
-  /** An earlier census has left results to go on with. */
-  readonly isResumed: boolean;
+export interface Journals {
+  readonly gzip: FileJournal;
+  readonly hash: FileJournal;
   /** Nothing is left to resume. */
   remove(): void;
 }
 
 /** @throws JournalError: another census of this folder is at work */
-export async function openJournal(root: string, resume: boolean): Promise<CensusJournal> {
-  const path = join(tmpdir(), `census-${createHash('sha256').update(root).digest('hex').slice(0, 16)}.journal`);
-  const remove = (): void => rmSync(path, { force: true });
-  // The tables need all results, so those of earlier runs come first.
-  const journal = fileJournal(path, { replay: 'results', retryFailed: true });
-  const isKept = existsSync(path);
-  if (isKept && !resume) {
+export async function openJournals(root: string, resume: boolean): Promise<Journals> {
+  const name = join(tmpdir(), `census-${createHash('sha256').update(root).digest('hex').slice(0, 16)}`);
+  // A kill loses the tables, and the files that wait between the pools. So each pool emits its earlier results again.
+  const open = (pool: string) => fileJournal(`${name}.${pool}.journal`, { replay: 'results', retryFailed: true });
+  const [gzip, hash] = [open('gzip'), open('hash')];
+  const remove = (): void => {
+    for (const { path } of [hash, gzip]) rmSync(path, { force: true });
+  };
+  const kept = [gzip, hash].filter(({ path }) => existsSync(path));
+  if (!resume) {
     // This is refused while another run uses the journal.
-    await journal.compact();
+    for (const journal of kept) await journal.compact();
     remove();
-  }
-  return { journal, isResumed: isKept && resume, remove };
+  } else if (kept.length === 0)
+    console.error('census: there is nothing to resume for this folder, so it is read from the beginning');
+  return { gzip, hash, remove };
 }

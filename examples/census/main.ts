@@ -1,87 +1,73 @@
 // Lists duplicate files in a folder, and the file types that use the most space.
 //   npm start -- [PATH] [--workers N] [--top K] [--resume]
-import { relative } from 'node:path';
 import pc from 'picocolors';
-import { workerPool } from 'rearguard';
+import { openPool, pullFrom, solveWith } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
-import { firstValueFrom } from 'rxjs';
-import { checkCounts } from './check-counts.js';
+import { filter, lastValueFrom, mergeMap, tap } from 'rxjs';
 import { onInterrupt } from './interrupt.js';
-import { openJournal } from './journal.js';
+import { openJournals } from './journal.js';
 import { type CensusOptions, HELP, readOptions, UsageError } from './options.js';
-import { type Census, report } from './report.js';
+import { addsUp, type Census, report } from './report.js';
+import { stage, Unread } from './stage.js';
 import { Tally } from './tally.js';
-import { printable, size, speed } from './units.js';
+import { number, printable, size, speed } from './units.js';
 import { newNotes, walk } from './walk.js';
 
 const STREAM_ABOVE_BYTES = 2 ** 20;
 
 async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Census> {
   const beganAt = performance.now();
-  const { journal, isResumed, remove } = await openJournal(root, resume);
-  if (resume && !isResumed)
-    console.error('census: there is nothing to resume for this folder, so it is read from the beginning');
+  const journals = await openJournals(root, resume);
   const notes = newNotes();
   const tally = new Tally();
-  const unread: { path: string; error: unknown }[] = [];
-  const interrupt = onInterrupt(() => progress.end());
+  const unread = { gzip: new Unread(), hash: new Unread() };
+  const { signal, release } = onInterrupt(() => progress.end());
+  const id = (path: string): string => path;
 
-  const pool$ = workerPool<typeof import('./gzip.worker.js')>({
-    scheduler: () => walk(root, notes),
-    worker: new URL('./gzip.worker.js', import.meta.url),
+  const compressors = openPool<typeof import('./gzip.worker.js')>(new URL('./gzip.worker.js', import.meta.url), {
     size: workers,
     queueCapacity: 256,
     setupData: STREAM_ABOVE_BYTES,
-    deadLetters: { next: ({ task, error }) => unread.push({ path: task, error: error.cause ?? error }) },
-    signal: interrupt.signal,
-    journal,
-    id: (path) => path,
   });
-  const progress = showProgress(pool$, {
+  const hashers = openPool<typeof import('./hash.worker.js')>(new URL('./hash.worker.js', import.meta.url), {
+    size: workers,
+    queueCapacity: 256,
+  });
+
+  // A full stage pauses those before it, so the walk goes only as fast as the slower pool.
+  const census$ = pullFrom(walk(root, notes)).pipe(
+    solveWith(compressors, { journal: journals.gzip, id, deadLetters: unread.gzip, signal }),
+    tap((file) => tally.add(file)),
+    // Only files of the same size can be copies, and empty ones waste nothing.
+    filter((file) => file.bytes > 0),
+    mergeMap((file) => tally.withSameSize(file)),
+    solveWith(hashers, { journal: journals.hash, id, deadLetters: unread.hash, signal }),
+    tap((file) => tally.compare(file)),
+  );
+
+  const progress = showProgress(compressors, {
     unit: 'file',
-    details: () => `${size(tally.bytes)} read, ${speed(tally.bytes, performance.now() - beganAt)}`,
+    details: () =>
+      `${size(tally.bytes)} read, ${speed(tally.bytes, performance.now() - beganAt)}, ${number(tally.compared)} compared`,
     clear: true,
   });
   try {
-    await pool$.forEach((file) => {
-      tally.add({ ...file, path: relative(root, file.path) });
-    });
+    await lastValueFrom(census$, { defaultValue: undefined });
   } catch (error) {
-    if (!interrupt.signal.aborted) throw error;
+    if (!signal.aborted) throw error;
   } finally {
     progress.end();
-    interrupt.release();
+    await Promise.all([compressors.close(), hashers.close()]);
+    release();
   }
 
-  // All workers have stopped. Both Observables still emit their last value.
-  const status = await firstValueFrom(pool$.status$);
-  const quorum = await firstValueFrom(pool$.quorum$);
-  const interrupted = interrupt.signal.aborted;
-  if (!interrupted) remove();
-  return {
-    root,
-    interrupted,
-    elapsedMs: performance.now() - beganAt,
-    notes,
-    tally,
-    unreadable: [...notes.closedFolders, ...unread].map(({ path, error }) => ({
-      path: relative(root, path) || '.',
-      why: reason(error),
-    })),
-    status,
-    quorum,
-    counts: checkCounts(status, {
-      scheduled: interrupted ? undefined : notes.files,
-      results: tally.files,
-      deadLetters: unread.length,
-    }),
-  };
-}
-
-/** `no such file or directory` rather than `ENOENT: no such file or directory, open '/a/very/long/path'` */
-function reason(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
-  return /^E[A-Z0-9]+: ([^,]+)/.exec(message)?.[1] ?? message;
+  const interrupted = signal.aborted;
+  if (!interrupted) journals.remove();
+  const stages = [
+    await stage('gzip', compressors, unread.gzip, tally.files, interrupted ? undefined : notes.files),
+    await stage('hash', hashers, unread.hash, tally.compared, interrupted ? undefined : tally.candidates),
+  ];
+  return { root, interrupted, elapsedMs: performance.now() - beganAt, notes, tally, stages };
 }
 
 async function main(args: string[]): Promise<number> {
@@ -94,7 +80,7 @@ async function main(args: string[]): Promise<number> {
   const census = await takeCensus(options);
   const colors = pc.createColors(stdout.isTTY && stdout.hasColors());
   stdout.write(report(census, { width: Math.min(stdout.columns ?? 80, 120), top: options.top, colors }));
-  if (census.counts.broken.length > 0) return 1;
+  if (!addsUp(census)) return 1;
   return census.interrupted ? 130 : 0;
 }
 

@@ -9,11 +9,12 @@ const MOST_ROWS = 1000;
 
 export const HELP = `Usage: npm start -- [PATH] [--workers N] [--top K] [--resume]
 
-Reads, hashes and compresses every file under PATH with a pool of workers. Then
-lists duplicate files and the file types that use the most space.
+Lists duplicate files under PATH, and the file types that use the most space.
+One pool of workers compresses every file. A second one hashes the files that
+have the same size as another.
 
   PATH           folder to read (default: the node_modules of this project)
-  -w, --workers  number of workers, 1 to ${MOST_WORKERS} (default: one per processor)
+  -w, --workers  workers in each pool, 1 to ${MOST_WORKERS} (default: one per processor)
   -t, --top      maximum number of rows in a table, 1 to ${MOST_ROWS} (default: 10)
   -r, --resume   go on where an interrupted or killed run of this PATH was
   -h, --help     show this help

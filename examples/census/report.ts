@@ -1,7 +1,7 @@
+import { relative } from 'node:path';
 import cliTruncate from 'cli-truncate';
 import type { Colors } from 'picocolors/types.js';
-import type { PoolStatus, Quorum } from 'rearguard';
-import type { CountCheck } from './check-counts.js';
+import type { Stage } from './stage.js';
 import { type Column, table } from './table.js';
 import { type Tally, wasted } from './tally.js';
 import { count, duration, number, percent, printable, size, speed } from './units.js';
@@ -14,12 +14,10 @@ export interface Census {
   readonly elapsedMs: number;
   readonly notes: WalkNotes;
   readonly tally: Tally;
-  /** Files that could not be read, and folders that could not be opened; paths relative to the root. */
-  readonly unreadable: readonly { readonly path: string; readonly why: string }[];
-  readonly status: PoolStatus;
-  readonly quorum: Quorum;
-  readonly counts: CountCheck;
+  readonly stages: readonly Stage[];
 }
+
+export const addsUp = ({ stages }: Census): boolean => stages.every(({ counts }) => counts.broken.length === 0);
 
 export interface Page {
   readonly width: number;
@@ -61,14 +59,14 @@ function headline({ root, interrupted, elapsedMs, notes, tally }: Census, { widt
   return lines.join('\n');
 }
 
-function duplicates({ tally }: Census, { width, top, colors }: Page): string {
+function duplicates({ root, tally }: Census, { width, top, colors }: Page): string {
   const groups = tally.duplicates();
   if (groups.length === 0) return `${colors.bold('Duplicates')}  none`;
   const all = groups.reduce((sum, group) => sum + wasted(group), 0);
   const facts = `${count(groups.length, 'group')}, ${size(all)} wasted (${percent(all, tally.bytes)})`;
   const rows = groups
     .slice(0, top)
-    .map((group) => [size(wasted(group)), number(group.copies), size(group.bytes), group.path]);
+    .map((group) => [size(wasted(group)), number(group.copies), size(group.bytes), relative(root, group.path)]);
   return section('Duplicates', facts, table(DUPLICATES, rows, width, colors), groups.length - top, colors);
 }
 
@@ -109,10 +107,19 @@ const TYPES: readonly Column[] = [
 
 const saved = ({ bytes, gzippedBytes }: { bytes: number; gzippedBytes: number }): number => bytes - gzippedBytes;
 
-function unreadable({ unreadable: all }: Census, { width, top, colors }: Page): string {
+function unreadable({ root, notes, stages }: Census, { width, top, colors }: Page): string {
+  const all = [...notes.closedFolders, ...stages.flatMap(({ unread }) => unread)];
   if (all.length === 0) return '';
-  const rows = all.slice(0, top).map(({ path, why }) => [cliTruncate(printable(why), 30), path]);
+  const rows = all
+    .slice(0, top)
+    .map(({ path, error }) => [cliTruncate(printable(reason(error)), 30), relative(root, path) || '.']);
   return section('Unreadable', number(all.length), table(UNREADABLE, rows, width, colors), all.length - top, colors);
+}
+
+/** `no such file or directory` rather than `ENOENT: no such file or directory, open '/a/very/long/path'` */
+function reason(error: unknown): string {
+  const message = error instanceof Error ? error.message : String(error);
+  return /^E[A-Z0-9]+: ([^,]+)/.exec(message)?.[1] ?? message;
 }
 
 const UNREADABLE: readonly Column[] = [
@@ -120,30 +127,35 @@ const UNREADABLE: readonly Column[] = [
   { heading: 'path', holds: 'words' },
 ];
 
-/** Lists the scheduler and the workers, with their tasks and their last state. */
-function members({ status, quorum, elapsedMs }: Census, { width, colors }: Page): string {
-  const schedulersFirst = [...quorum.members].sort(
-    (a, b) => Number(b.kind === 'scheduler') - Number(a.kind === 'scheduler'),
+/** Lists the scheduler and the workers of each pool, with their tasks and their last state. */
+function members({ stages, elapsedMs }: Census, { width, colors }: Page): string {
+  const rows = stages.flatMap(({ name, status, quorum }) =>
+    [...quorum.members]
+      .sort((a, b) => Number(b.kind === 'scheduler') - Number(a.kind === 'scheduler'))
+      .map(({ id, state }) => {
+        const worker = status.workers.find((each) => id === (each.name ? `host-${each.name}` : `worker-${each.id}`));
+        if (!worker) return [name, id, number(status.pulled), '', state];
+        return [name, id, number(worker.tasks), percent(worker.busyMs, elapsedMs), state];
+      }),
   );
-  const rows = schedulersFirst.map(({ id, state }) => {
-    const worker = status.workers.find((each) => id === (each.name ? `host-${each.name}` : `worker-${each.id}`));
-    if (!worker) return [id, number(status.pulled), '', state];
-    return [id, number(worker.tasks), percent(worker.busyMs, elapsedMs), state];
-  });
-  const facts = quorum.allStopped ? 'all stopped' : 'NOT all stopped';
+  const facts = stages.every(({ quorum }) => quorum.allStopped) ? 'all stopped' : 'NOT all stopped';
   return section('Quorum', facts, table(MEMBERS, rows, width, colors), 0, colors);
 }
 
 const MEMBERS: readonly Column[] = [
+  { heading: 'pool', holds: 'words' },
   { heading: 'member', holds: 'words' },
   { heading: 'tasks', holds: 'numbers' },
   { heading: 'busy', holds: 'numbers' },
   { heading: 'state', holds: 'words' },
 ];
 
-function taskCounts({ counts: { equation, broken } }: Census, { colors }: Page): string {
-  const verdict = broken.length === 0 ? colors.green('add up') : colors.red('DO NOT ADD UP');
-  const lines = [equation, ...broken.map((sentence) => colors.red(sentence))];
+function taskCounts(census: Census, { colors }: Page): string {
+  const verdict = addsUp(census) ? colors.green('add up') : colors.red('DO NOT ADD UP');
+  const lines = census.stages.flatMap(({ name, counts }) => [
+    `${name}  ${counts.equation}`,
+    ...counts.broken.map(colors.red),
+  ]);
   return section('Task counts', verdict, lines.map((line) => `  ${line}`).join('\n'), 0, colors);
 }
 

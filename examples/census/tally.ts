@@ -1,5 +1,6 @@
 import { extname } from 'node:path';
-import type { FileFacts } from './gzip.worker.js';
+import type { FileSizes } from './gzip.worker.js';
+import type { FileHash } from './hash.worker.js';
 
 /** What files of one type add up to. */
 export interface TypeSum {
@@ -23,11 +24,16 @@ export class Tally {
   files = 0;
   bytes = 0;
   gzippedBytes = 0;
+  /** Number of files that have the size of another one, and number of those that were compared. */
+  candidates = 0;
+  compared = 0;
   private readonly byType = new Map<string, TypeSum>();
+  /** For each size, the file that has had it alone so far. */
+  private readonly bySize = new Map<number, string[]>();
   private readonly byContent = new Map<string, DuplicateGroup>();
   private readonly inodes = new Set<string>();
 
-  add(file: FileFacts): void {
+  add(file: FileSizes): void {
     const type = extname(file.path).toLowerCase() || '(none)';
     const sum = this.byType.get(type) ?? { type, files: 0, bytes: 0, gzippedBytes: 0 };
     this.byType.set(type, sum);
@@ -36,7 +42,27 @@ export class Tally {
       each.bytes += file.bytes;
       each.gzippedBytes += file.gzippedBytes;
     }
-    this.compare(file);
+  }
+
+  /** Returns the paths that are worth a hash now: none for the first file of a size, both for the second, then each. */
+  withSameSize({ path, bytes }: FileSizes): string[] {
+    const earlier = this.bySize.get(bytes);
+    this.bySize.set(bytes, earlier ? [] : [path]);
+    const paths = earlier ? [...earlier, path] : [];
+    this.candidates += paths.length;
+    return paths;
+  }
+
+  compare({ path, bytes, sha256, inode }: FileHash): void {
+    this.compared++;
+    const isKnown = inode !== undefined && this.inodes.has(inode);
+    if (inode !== undefined) this.inodes.add(inode);
+    const group = this.byContent.get(sha256);
+    if (!group) this.byContent.set(sha256, { path, bytes, copies: 1 });
+    else {
+      if (!isKnown) group.copies++;
+      if (path < group.path) group.path = path;
+    }
   }
 
   /** The types with the most bytes first. */
@@ -48,17 +74,6 @@ export class Tally {
   duplicates(): DuplicateGroup[] {
     const groups = [...this.byContent.values()].filter((group) => wasted(group) > 0);
     return groups.sort((a, b) => wasted(b) - wasted(a) || order(a.path, b.path));
-  }
-
-  private compare({ path, bytes, sha256, inode }: FileFacts): void {
-    const isKnown = inode !== undefined && this.inodes.has(inode);
-    if (inode !== undefined) this.inodes.add(inode);
-    const group = this.byContent.get(sha256);
-    if (!group) this.byContent.set(sha256, { path, bytes, copies: 1 });
-    else {
-      if (!isKnown) group.copies++;
-      if (path < group.path) group.path = path;
-    }
   }
 }
 

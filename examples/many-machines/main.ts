@@ -1,14 +1,14 @@
 // Takes a census of a folder on many machines, with a controller, a NATS server and host processes. `--kill` kills one host during the run.
 //   node build/examples/many-machines/main.js [PATH] [--hosts N] [--workers N] [--kill]
-import { relative } from 'node:path';
 import pc from 'picocolors';
+import { openPool, solveWith } from 'rearguard';
 import { natsPool } from 'rearguard/nats';
 import { showProgress } from 'rearguard/terminal';
-import { firstValueFrom } from 'rxjs';
-import { checkCounts } from '../census/check-counts.js';
+import { filter, lastValueFrom, mergeMap, tap } from 'rxjs';
 import { onInterrupt } from '../census/interrupt.js';
 import { UsageError } from '../census/options.js';
-import { type Census, report } from '../census/report.js';
+import { addsUp, type Census, report } from '../census/report.js';
+import { stage, Unread } from '../census/stage.js';
 import { Tally } from '../census/tally.js';
 import { printable, size, speed } from '../census/units.js';
 import { newNotes, type WalkNotes, walk } from '../census/walk.js';
@@ -27,7 +27,7 @@ async function takeCensus({ root, hosts: count, workers, kill }: ManyMachinesOpt
   const beganAt = performance.now();
   const notes = newNotes();
   const tally = new Tally();
-  const unread: { path: string; error: unknown }[] = [];
+  const unread = { gzip: new Unread(), hash: new Unread() };
   const interrupt = onInterrupt(() => progress.end());
   const hosts = new Hosts(count, server.url, workers);
 
@@ -37,48 +37,45 @@ async function takeCensus({ root, hosts: count, workers, kill }: ManyMachinesOpt
     scheduler: (from) => filesFrom(from, root, notes),
     queueCapacity: 1024,
     ackWait: 3_000,
-    deadLetters: { next: ({ task, error }) => unread.push({ path: task, error: error.cause ?? error }) },
+    deadLetters: unread.gzip,
     signal: interrupt.signal,
   });
+  // The hosts do the heavy step. To hash the files of the same size is little work, so it stays on this machine.
+  const hashers = openPool<typeof import('../census/hash.worker.js')>(
+    new URL('../census/hash.worker.js', import.meta.url),
+    { size: workers },
+  );
+  const census$ = pool$.pipe(
+    tap((file) => {
+      tally.add(file);
+      if (kill && tally.files === KILL_AFTER_FILES) hosts.killOne();
+    }),
+    filter((file) => file.bytes > 0),
+    mergeMap((file) => tally.withSameSize(file)),
+    solveWith(hashers, { deadLetters: unread.hash, signal: interrupt.signal }),
+    tap((file) => tally.compare(file)),
+  );
   const progress = showProgress(pool$, {
     unit: 'file',
     details: () => `${size(tally.bytes)} read, ${speed(tally.bytes, performance.now() - beganAt)}`,
     clear: true,
   });
   try {
-    await pool$.forEach((file) => {
-      tally.add({ ...file, path: relative(root, file.path) });
-      if (kill && tally.files === KILL_AFTER_FILES) hosts.killOne();
-    });
+    await lastValueFrom(census$, { defaultValue: undefined });
   } catch (error) {
     if (!interrupt.signal.aborted) throw error;
   } finally {
     progress.end();
     interrupt.release();
-    await hosts.stop();
+    await Promise.all([hosts.stop(), hashers.close()]);
   }
 
-  const status = await firstValueFrom(pool$.status$);
-  const quorum = await firstValueFrom(pool$.quorum$);
   const interrupted = interrupt.signal.aborted;
-  return {
-    root,
-    interrupted,
-    elapsedMs: performance.now() - beganAt,
-    notes,
-    tally,
-    unreadable: [...notes.closedFolders, ...unread].map(({ path, error }) => ({
-      path: relative(root, path) || '.',
-      why: error instanceof Error ? error.message : String(error),
-    })),
-    status,
-    quorum,
-    counts: checkCounts(status, {
-      scheduled: interrupted ? undefined : notes.files,
-      results: tally.files,
-      deadLetters: unread.length,
-    }),
-  };
+  const stages = [
+    await stage('gzip', pool$, unread.gzip, tally.files, interrupted ? undefined : notes.files),
+    await stage('hash', hashers, unread.hash, tally.compared, interrupted ? undefined : tally.candidates),
+  ];
+  return { root, interrupted, elapsedMs: performance.now() - beganAt, notes, tally, stages };
 }
 
 async function main(args: string[]): Promise<number> {
@@ -97,7 +94,7 @@ async function main(args: string[]): Promise<number> {
     const { stdout } = process;
     const colors = pc.createColors(stdout.isTTY && stdout.hasColors());
     stdout.write(report(census, { width: Math.min(stdout.columns ?? 80, 120), top: 5, colors }));
-    if (census.counts.broken.length > 0) return 1;
+    if (!addsUp(census)) return 1;
     return census.interrupted ? 130 : 0;
   } finally {
     await server.close();

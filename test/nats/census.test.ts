@@ -17,7 +17,7 @@ function filled(count: number): string {
   const root = temporaryFolder();
   mkdirSync(join(root, 'more'));
   for (let i = 0; i < count; i++) {
-    const contents = `file ${i % 4 === 3 ? i - 1 : i}\n`.repeat(50 + i);
+    const contents = `file ${i % 4 === 3 ? i - 1 : i}\n`.repeat(50 + i - Number(i % 4 === 3));
     writeFileSync(join(root, i % 2 ? 'more' : '.', `${String(i).padStart(4, '0')}.txt`), contents);
   }
   return root;
@@ -26,9 +26,12 @@ function filled(count: number): string {
 test('a census over two hosts finds what there is, and everybody leaves', async () => {
   const { code, stdout, stderr } = await census(filled(40), '--hosts', '2', '--workers', '1');
   expect(stdout).toMatch(/^Census of .+\n40 files · [\d.]+ kB · 2 folders · /);
-  expect(stdout).toMatch(/\nTask counts {2}add up\n {2}pulled 40 = done 40 \+ failed 0\n/);
+  expect(stdout).toMatch(
+    /\nTask counts {2}add up\n {2}gzip {2}pulled 40 = done 40 \+ failed 0\n {2}hash {2}pulled \d\d /,
+  );
+  expect(stdout).toMatch(/\nDuplicates {2}10 groups, /);
   expect(stdout).toMatch(/\nQuorum {2}all stopped\n/);
-  expect(stdout).toMatch(/^ {2}host-\S+ +\d+ +\d+ % {2}stopped$/m);
+  expect(stdout).toMatch(/^ {2}gzip {2}host-\S+ +\d+ +\d+ % {2}stopped$/m);
   expect(stderr).toMatch(/^2 hosts × 1 workers, with a new NATS server at nats:\/\/127\.0\.0\.1:\d+\n/);
   expect(code).toBe(0);
 });
@@ -36,7 +39,8 @@ test('a census over two hosts finds what there is, and everybody leaves', async 
 test('a host that is killed on the way costs nothing', async () => {
   const { code, stdout } = await census(filled(600), '--workers', '1', '--kill');
   expect(stdout).toMatch(/^Census of .+\n600 files · /);
-  expect(stdout).toMatch(/\n {2}pulled 600 = done 600 \+ failed 0\n/);
+  expect(stdout).toMatch(/\nDuplicates {2}150 groups, /);
+  expect(stdout).toMatch(/\n {2}gzip {2}pulled 600 = done 600 \+ failed 0\n/);
   expect(code).toBe(0);
 });
 

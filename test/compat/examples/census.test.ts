@@ -3,10 +3,12 @@ import { linkSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ROOT, runExample, start, startExample, temporaryFolder } from '../../support/programs.js';
+import { ROOT, type Running, runExample, start, startExample, temporaryFolder } from '../../support/programs.js';
 
 const MAIN = 'examples/census/main.js';
 const LONGEST_PATH = process.platform === 'darwin' ? 1023 : 4095;
+
+const WORKERS = ['gzip  worker-1', 'gzip  worker-2', 'hash  worker-1', 'hash  worker-2'];
 
 const write = (folder: string, name: string, content: string): void => {
   mkdirSync(join(folder, name, '..'), { recursive: true });
@@ -83,17 +85,17 @@ describe('census', () => {
       `  2.0 kB    27 %      3  ${column(`${codePacked} B`, 7)}  ${column(saved(2096, codePacked), 5)}  .js`,
       `     0 B     0 %      2  ${column(`${emptyPacked} B`, 7)}      -  (none)`,
     ]);
-    const [title, head, scheduler, ...workers] = section(stdout, 'Quorum');
-    expect([title, head, scheduler]).toEqual([
-      'Quorum  all stopped',
-      '  member       tasks  busy  state',
-      '  scheduler-1      8        stopped',
+    const [title, head, ...workers] = section(stdout, 'Quorum');
+    expect([title, head]).toEqual(['Quorum  all stopped', '  pool  member    tasks  busy  state']);
+    expect(workers.sort()).toEqual(
+      WORKERS.map((name) => expect.stringMatching(new RegExp(`^  ${name} {6}\\d {1,5}\\d+ %  stopped$`))),
+    );
+    // Empty files, and the one with a size of its own, are not hashed.
+    expect(section(stdout, 'Task counts')).toEqual([
+      'Task counts  add up',
+      '  gzip  pulled 8 = done 8 + failed 0',
+      '  hash  pulled 5 = done 5 + failed 0',
     ]);
-    expect(workers.sort()).toEqual([
-      expect.stringMatching(/^ {2}worker-1 {9}\d {1,3}\d+ % {2}stopped$/),
-      expect.stringMatching(/^ {2}worker-2 {9}\d {1,3}\d+ % {2}stopped$/),
-    ]);
-    expect(section(stdout, 'Task counts')).toEqual(['Task counts  add up', '  pulled 8 = done 8 + failed 0']);
     expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
     expect(complaints(stderr)).toBe('');
     expect(exitCode).toBe(0);
@@ -113,7 +115,11 @@ describe('census', () => {
       expect.stringMatching(/^ {2}name too long {2}d+…d+\/too-far\.txt\.1$/),
     ]);
     expect(rows.map((row) => row.length)).toEqual([80, 80]);
-    expect(section(stdout, 'Task counts')).toEqual(['Task counts  add up', '  pulled 2 = done 1 + failed 1']);
+    expect(section(stdout, 'Task counts')).toEqual([
+      'Task counts  add up',
+      '  gzip  pulled 2 = done 1 + failed 1',
+      '  hash  pulled 0 = done 0 + failed 0',
+    ]);
     expect(stdout).toMatch(/^1 file · 4 B · \d+ folders · /m);
     expect(complaints(stderr)).toBe('');
     expect(code).toBe(0);
@@ -127,6 +133,14 @@ describe('census', () => {
     const { stdout } = await runExample(MAIN, root);
     expect(section(stdout, 'Duplicates').slice(2)).toEqual(['  3.1 MB       2  3.1 MB  large.bin']);
     expect(section(stdout, 'File types')[2]).toMatch(/^ {2}7\.3 MB {3}100 % {6}3 {3}7\.\d kB {2}100 % {2}\.bin$/);
+  });
+
+  test('does not take files of the same size for copies', async () => {
+    const root = temporaryFolder();
+    for (const end of ['a', 'b']) write(root, end, 'x'.repeat(2 ** 19) + end);
+    const { stdout } = await runExample(MAIN, root);
+    expect(section(stdout, 'Duplicates')).toEqual(['Duplicates  none']);
+    expect(section(stdout, 'Task counts')[2]).toBe('  hash  pulled 2 = done 2 + failed 0');
   });
 
   test('takes several names of one file for one copy', async () => {
@@ -150,7 +164,7 @@ describe('census', () => {
     const { code, stdout } = await runExample(MAIN, temporaryFolder());
     expect(stdout).toMatch(/^0 files · 0 B · 1 folder · /m);
     expect(section(stdout, 'Duplicates')).toEqual(['Duplicates  none']);
-    expect(section(stdout, 'Task counts')[1]).toBe('  pulled 0 = done 0 + failed 0');
+    expect(section(stdout, 'Task counts')[1]).toBe('  gzip  pulled 0 = done 0 + failed 0');
     expect(code).toBe(0);
   });
 
@@ -203,7 +217,7 @@ test('a killed census goes on where it was', async () => {
   write(root, 'endless.bin', '');
   truncateSync(endless, 2 ** 40);
   const killed = startExample(MAIN, root, '--workers', '2');
-  await killed.until('stderr', /^([1-9]\d*) of 31 files/m);
+  await killed.until('stderr', /^\d+ of 31 files.*, ([2-9]|\d\d) compared/m);
   // A second one may not take its journal away.
   const second = await runExample(MAIN, root);
   expect([second.code, second.stderr]).toEqual([1, expect.stringMatching(/^census: .* in use by process \d+/)]);
@@ -217,11 +231,66 @@ test('a killed census goes on where it was', async () => {
   expect([code, complaints(stderr)]).toEqual([0, '']);
   const [, copies] = stdout.match(/^ .* (\d+) +9 B {2}\d+\.txt$/m) ?? [];
   expect(Number(copies)).toBeGreaterThan(0);
-  expect(section(stdout, 'Task counts')).toEqual(['Task counts  add up', '  pulled 31 = done 31 + failed 0']);
+  expect(section(stdout, 'Task counts')).toEqual([
+    'Task counts  add up',
+    '  gzip  pulled 31 = done 31 + failed 0',
+    expect.stringMatching(/^ {2}hash {2}pulled (29|30) /),
+  ]);
 
   const again = await runExample(MAIN, root, '--resume');
   expect(again.stderr).toContain('there is nothing to resume for this folder');
   expect(again.stdout).not.toMatch(/ 9 B /);
+});
+
+describe('while the second pool is far behind', () => {
+  const COPIES = 3_000;
+
+  /** Starts a census whose hashes take 50 ms each, and waits until the first pool stands still. */
+  async function paused(root: string): Promise<Running> {
+    for (let i = 0; i < COPIES; i++) write(root, `${i}.txt`, 'the same');
+    const slow = `
+      const hash = Object.getPrototypeOf(require('node:crypto').createHash('sha256'));
+      const { digest } = hash;
+      hash.digest = function (encoding) {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+        return digest.call(this, encoding);
+      };`;
+    const home = temporaryFolder();
+    write(home, 'slow.cjs', slow);
+    const census = start('node', ['--require', join(home, 'slow.cjs'), join(ROOT, 'build', MAIN), root, '-w', '1']);
+    // Each file has 8 bytes, and "read" counts only those that the first pool has emitted.
+    await census.until('stderr', /^1,\d{3} files, .*, [2-7]\.\d kB read/m);
+    return census;
+  }
+
+  test('a kill loses none of the files that wait between the pools', async () => {
+    const root = temporaryFolder();
+    const killed = await paused(root);
+    killed.signal('SIGKILL');
+    await killed.ended;
+
+    const { code, stdout } = await runExample(MAIN, root, '--resume');
+
+    expect(section(stdout, 'Duplicates')[2]).toBe('  23.9 kB   3,000   8 B  0.txt');
+    expect(section(stdout, 'Task counts')).toEqual([
+      'Task counts  add up',
+      '  gzip  pulled 3,000 = done 3,000 + failed 0',
+      '  hash  pulled 3,000 = done 3,000 + failed 0',
+    ]);
+    expect(code).toBe(0);
+  });
+
+  test('the counts add up after Ctrl-C', async () => {
+    const census = await paused(temporaryFolder());
+    census.signal('SIGINT');
+    const { code, stdout } = await census.ended;
+    expect(section(stdout, 'Task counts')).toEqual([
+      'Task counts  add up',
+      expect.stringMatching(/^ {2}gzip {2}pulled [\d,]+ = .*; [\d,]+ not passed on$/),
+      expect.stringMatching(/^ {2}hash {2}pulled \d+ = .* cancelled \d+$/),
+    ]);
+    expect(code).toBe(130);
+  });
 });
 
 describe('Ctrl-C', () => {
@@ -239,7 +308,7 @@ describe('Ctrl-C', () => {
     // Small files that share a batch with the large one wait behind it, so not always all of them are done.
     const [, seen] = await census.until(
       'stderr',
-      /^([1-9]\d*) of 31 files \(\d+ %\), .*, \d+ B read, \d+ B\/s, [\d.]+m?s\n/m,
+      /^([1-9]\d*) of 31 files \(\d+ %\), .*, \d+ B read, \d+ B\/s, \d+ compared, [\d.]+m?s\n/m,
     );
 
     census.signal('SIGINT');
@@ -251,14 +320,13 @@ describe('Ctrl-C', () => {
     expect(section(stdout, 'File types').slice(2)).toEqual([expect.stringMatching(new RegExp(` ${done} .* \\.txt$`))]);
     const [title, , ...members] = section(stdout, 'Quorum');
     expect(title).toBe('Quorum  all stopped');
-    expect(members.map((line) => line.replace(/^ *(\S+) .* (\S+)$/, '$1 $2'))).toEqual([
-      'scheduler-1 stopped',
-      'worker-1 stopped',
-      'worker-2 stopped',
-    ]);
+    expect(members.map((line) => line.replace(/^ *(\S+ +\S+) .* (\S+)$/, '$1 $2'))).toEqual(
+      WORKERS.map((name) => `${name} stopped`),
+    );
     expect(section(stdout, 'Task counts')).toEqual([
       'Task counts  add up',
-      `  pulled 31 = done ${done} + failed 0 + cancelled ${31 - Number(done)}`,
+      `  gzip  pulled 31 = done ${done} + failed 0 + cancelled ${31 - Number(done)}`,
+      expect.stringMatching(/^ {2}hash {2}pulled \d+ = /),
     ]);
     expect(stderr).not.toMatch(/^ *at /m);
     expect(code).toBe(130);

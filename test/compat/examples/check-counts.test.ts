@@ -43,7 +43,15 @@ describe('checkCounts', () => {
     expect(broken).toEqual([]);
   });
 
+  test('names the results that a stopped run has not emitted', () => {
+    expect(checkCounts(CLOSED, { ...WITNESS, scheduled: undefined, results: 1_200 })).toEqual({
+      equation: 'pulled 1,234 = done 1,230 + failed 4; 30 not passed on',
+      broken: [],
+    });
+  });
+
   test.each([
+    [{}, { scheduled: undefined, results: 1_231 }, ['1230 tasks done, but 1231 results received']],
     [{ pulled: 1_235 }, {}, ['1235 tasks pulled, but 1234 with an outcome', '1235 tasks pulled, but 1234 files found']],
     [{ inFlight: 1 }, {}, ['1 tasks without an outcome']],
     [{}, { results: 1_229 }, ['1230 tasks done, but 1229 results received']],
