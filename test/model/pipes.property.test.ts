@@ -1,0 +1,219 @@
+import fc from 'fast-check';
+import { mapAsync, openPool, pullFrom, solveWith, type TaskContext, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { concatMap, from, identity, lastValueFrom, type Observable, range, tap } from 'rxjs';
+import { expect, test } from 'vitest';
+import {
+  arbitraryPipe,
+  mix,
+  OPERATORS,
+  type Pipe,
+  type Stage,
+  type Step,
+  several,
+} from '../support/model/arbitrary-pipe.js';
+import { after, inFakeTime } from '../support/model/fake-time.js';
+import { runs, scaled } from '../support/property-runs.js';
+
+/** A stage pauses what feeds it when so many values wait that it has not asked for. */
+const HIGH_MARK = 16;
+
+/** Takes the values one at a time, in 10 ms each. */
+async function takeSlowly<V>(values$: Observable<V>, end: Pipe['end'], took: (value: V) => void): Promise<void> {
+  const take = (value: V): Promise<void> => after(10).then(() => took(value));
+  if (end === 'mapAsync') await lastValueFrom(values$.pipe(mapAsync(take)), { defaultValue: undefined });
+  else for await (const value of pullFrom(values$)) await take(value);
+}
+
+const resultsOf = ({ most }: Stage, n: number): number[] => (most ? several(mix(n), most) : [mix(n)]);
+
+function solverOf(stage: Stage): (n: number) => number | Promise<number> | AsyncIterable<number> {
+  const msOf = (n: number): number => stage.ms[n % stage.ms.length] as number;
+  if (!stage.most) return (n) => (msOf(n) > 0 ? after(msOf(n)).then(() => mix(n)) : mix(n));
+  return async function* (n) {
+    for (const result of resultsOf(stage, n)) {
+      if (msOf(result) > 0) await after(msOf(result));
+      yield result;
+    }
+  };
+}
+
+/** A part of the pipe as plain RxJS, and how many values the real one may hold before and after its work. */
+interface Part {
+  readonly plain: Step;
+  readonly inputs: number;
+  readonly outputs: number;
+}
+
+function partsOf({ head, stages, shared, end }: Pipe): Part[] {
+  const ofOperators = (operators: Pipe['head']): Part[] =>
+    operators.map(({ name, k }) => ({
+      plain: name === 'observeOn' ? identity : OPERATORS[name](k),
+      // The first value passes, even if `startWith` has filled the next stage.
+      inputs: name === 'startWith' ? 1 : 0,
+      outputs: 0,
+    }));
+  const ofStage = (stage: Stage): Part[] => {
+    const { size, concurrency, queueCapacity } = stage.kind === 'shared pool' ? shared : stage.crew;
+    const isPool = stage.kind !== 'mapAsync';
+    const inputs = HIGH_MARK + size * concurrency + (isPool ? queueCapacity : 0);
+    const results = isPool ? stage.resultCapacity : size * concurrency;
+    // The pause comes only when `observeOn` has passed on a value. By then the stage has emitted all that it held.
+    const bursts = stage.after.filter(({ name }) => name === 'observeOn').length;
+    const plain = concatMap((n: number) => resultsOf(stage, n));
+    return [{ plain, inputs, outputs: results * (1 + bursts) }, ...ofOperators(stage.after)];
+  };
+  // The loop has `pullFrom` before it.
+  const inputs = (HIGH_MARK + 1) * (end === 'for await' ? 2 : 1);
+  return [...ofOperators(head), ...stages.flatMap(ofStage), { plain: identity, inputs, outputs: 0 }];
+}
+
+/** Runs the pipe without pools. Returns its values, and how many the source may give before the end has taken more. */
+function reference(pipe: Pipe): { values: number[]; mayPull: (taken: number) => number } {
+  let values = Array.from({ length: pipe.count }, (_, n) => n);
+  let mayPull: (taken: number) => number = identity;
+  for (const { plain, inputs, outputs } of partsOf(pipe)) {
+    const [source$, earlier] = [from(values), mayPull];
+    /** For each output, the number of inputs that it needs. */
+    const needs: number[] = [];
+    let read = 0;
+    values = [];
+    plain(source$.pipe(tap(() => read++))).subscribe((value) => {
+      values.push(value);
+      needs.push(read);
+    });
+    mayPull = (taken) => earlier(taken + outputs === 0 ? inputs : (needs[taken + outputs - 1] ?? Infinity) + inputs);
+  }
+  return { values, mayPull };
+}
+
+/** Runs the real pipe. Returns its values, and how many had been taken at each pull. */
+async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
+  const values: number[] = [];
+  const takenAtPull: number[] = [];
+  function* numbers() {
+    for (let n = 0; n < count; n++) {
+      takenAtPull.push(values.length);
+      yield n;
+    }
+  }
+  async function* later() {
+    yield* numbers();
+  }
+  const solvers = Object.fromEntries(stages.map((stage, at) => [`stage${at}`, solverOf(stage)]));
+  const pool = openPool(inlineWorker(solvers), shared);
+  const stepOf = (stage: Stage, at: number): Step => {
+    const { kind, crew, most, resultCapacity, resultBytes } = stage;
+    const options = { ordered: true, resultCapacity, resultBytes };
+    const solve = solverOf(stage);
+    const worker = inlineWorker<number, number>(solve);
+    if (kind === 'shared pool') return solveWith(pool, { ...options, solver: `stage${at}` }) as Step;
+    if (kind === 'solveWith') return solveWith(worker, { ...options, ...crew });
+    if (kind === 'workerPool') return (scheduler) => workerPool({ ...options, ...crew, scheduler, worker });
+    const project = async (n: number) => solve(n) as number;
+    const settings = { ordered: true, concurrency: crew.size * crew.concurrency };
+    return most ? mapAsync((n) => from(solve(n) as AsyncIterable<number>), settings) : mapAsync(project, settings);
+  };
+  const stepsOf = (operators: Pipe['head']): Step[] => operators.map(({ name, k }) => OPERATORS[name](k));
+  const steps = [...stepsOf(head), ...stages.flatMap((stage, at) => [stepOf(stage, at), ...stepsOf(stage.after)])];
+  const source$: Observable<number> = pullFrom(isAsync ? later : numbers);
+  const piped$ = steps.reduce((values$, step) => step(values$), source$);
+  await takeSlowly(piped$, end, (value) => values.push(value));
+  await pool.close();
+  return { values, takenAtPull };
+}
+
+test('a pipe of ordered stages gives the values of the same pipe without pools, ends, and is never too far ahead', async () => {
+  let limited = 0;
+  await fc.assert(
+    fc.asyncProperty(arbitraryPipe, async (pipe) => {
+      const expected = reference(pipe);
+      const { values, takenAtPull } = await inFakeTime(() => run(pipe));
+      expect(values).toEqual(expected.values);
+      const tooEarly = takenAtPull.findIndex((taken, pulled) => pulled >= expected.mayPull(taken));
+      expect(tooEarly, `pulled although the bound is ${expected.mayPull(takenAtPull[tooEarly] ?? 0)}`).toBe(-1);
+      if (expected.mayPull(0) < pipe.count) limited++;
+    }),
+    // To shrink a pipe takes minutes.
+    { ...runs(100), endOnFailure: true },
+  );
+  // A bound above the number of values proves nothing.
+  expect(limited).toBeGreaterThan(scaled(30));
+});
+
+const arbitraryStream = fc.record({
+  tasks: fc.array(
+    fc.record({
+      /** The length of each result. Only a generator gives more than the first. */
+      sizes: fc.array(fc.constantFrom(0, 10, 300, 5000), { maxLength: 6 }),
+      key: fc.nat(2),
+      ms: fc.constantFrom(0, 0, 1, 30),
+      /** For each attempt that fails, the number of results before that. */
+      failures: fc.array(fc.nat(3), { maxLength: 2 }),
+      isGenerator: fc.boolean(),
+    }),
+    { minLength: 4, maxLength: 20, size: 'max' },
+  ),
+  size: fc.integer({ min: 1, max: 3 }),
+  concurrency: fc.integer({ min: 1, max: 2 }),
+  resultBytes: fc.constantFrom(1, 100, 1000, 8000),
+  resultCapacity: fc.constantFrom(1, 3, 1024),
+  ordered: fc.boolean(),
+  keyed: fc.boolean(),
+  delay: fc.constantFrom(0, 15),
+  end: fc.constantFrom('mapAsync', 'for await', 'iterate', 'processResult'),
+});
+
+test('a stream ends with all its results, however few bytes of them may wait', async () => {
+  await fc.assert(
+    fc.asyncProperty(arbitraryStream, async ({ tasks, size, concurrency, keyed, delay, end, ...limits }) => {
+      const taskAt = (at: number) => tasks[at] as (typeof tasks)[number];
+      const textsOf = (at: number): string[] => {
+        const { sizes, isGenerator } = taskAt(at);
+        return (isGenerator ? sizes : [sizes[0] ?? 0]).map((length, part) => `${at}.${part} `.padEnd(length));
+      };
+      const failed = tasks.map(() => 0);
+      async function* generate(at: number, { signal }: TaskContext) {
+        const { ms, failures } = taskAt(at);
+        const last = failures[failed[at] as number];
+        for (const text of textsOf(at).slice(0, last)) {
+          if (ms > 0) await after(ms);
+          yield text;
+        }
+        if (last === undefined || signal.aborted) return;
+        (failed[at] as number)++;
+        throw new Error('try again');
+      }
+      const only = async (texts: AsyncIterable<string>): Promise<string> => {
+        let last = '';
+        for await (last of texts);
+        return last;
+      };
+      const worker = inlineWorker<number, string>((at, context) =>
+        taskAt(at).isGenerator ? generate(at, context) : only(generate(at, context)),
+      );
+      const options = {
+        ...limits,
+        retry: { attempts: 3, delay },
+        ...(keyed && { key: (at: number) => taskAt(at).key }),
+      };
+      const names: string[] = [];
+      const took = (text: string): void => void names.push(text.trim());
+      const take = (text: string): Promise<void> => after(10).then(() => took(text));
+      await inFakeTime(async () => {
+        const pool = openPool(worker, { size, concurrency });
+        const all$ = range(tasks.length);
+        if (end === 'iterate') for await (const text of pool.iterate(all$, options)) await take(text);
+        else if (end === 'processResult') await pool.solve(all$, { ...options, processResult: take }).forEach(identity);
+        else await takeSlowly(pool.solve(all$, options), end, took);
+        await pool.close();
+      });
+      const expected = tasks.flatMap((_, at) => textsOf(at).map((text) => text.trim()));
+      // Sorting by task keeps the order of the results of each.
+      const byTask = (one: string, other: string): number => Number.parseInt(one, 10) - Number.parseInt(other, 10);
+      // `processResult` is called as results arrive.
+      expect(limits.ordered && end !== 'processResult' ? names : names.sort(byTask)).toEqual(expected);
+    }),
+    runs(300),
+  );
+});
