@@ -10,6 +10,7 @@ const BENCHES = {
   many: async () => (await import('./many/index.mjs')).many,
   nats: async () => (await import('./nats/index.mjs')).nats,
   neighbours: async () => (await import('./neighbours/index.mjs')).neighbours,
+  pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
   processes: async () => (await import('./processes/index.mjs')).processes,
   status: async () => (await import('./status.mjs')).status,
   recycle: async () => (await import('./recycle.mjs')).recycle,

@@ -1,0 +1,147 @@
+// Memory and speed of whole pipes. Each measurement has a new process.
+//   npm run bench -- pipeline [--only memory,speed] [--tasks 10000000] [--seconds 20] [--capacity N] [--rounds 5] [--before FOLDER]
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import Table from 'cli-table3';
+import { note } from '../speed/progress.mjs';
+import { median, summary, timesAsGood } from '../speed/statistics.mjs';
+
+const FEW_TASKS = 100_000;
+const TINY_TASKS = 1_000_000;
+/** A job is stopped above this memory. */
+const MAX_MIB = 1024;
+
+const POOLS = { rearguard: 'rearguard', piscina: 'piscina in mergeMap' };
+const PIPES = {
+  one: 'solve(tasks), map',
+  two: 'solve(tasks), map, solveWith',
+  pulled: 'pullFrom(tasks), solveWith, map',
+  pushed: 'from(tasks), solveWith, map',
+};
+
+export async function pipeline(args) {
+  const { values } = parseArgs({
+    args,
+    options: {
+      only: { type: 'string', default: 'memory,speed' },
+      tasks: { type: 'string', default: '10000000' },
+      rounds: { type: 'string', default: '5' },
+      seconds: { type: 'string', default: '20' },
+      capacity: { type: 'string', default: '' },
+      before: { type: 'string' },
+    },
+  });
+  const parts = {
+    memory: () => memory(Number(values.tasks), values.seconds, values.capacity),
+    speed: () => speed(Number(values.rounds), values.before),
+  };
+  const names = values.only.split(',');
+  if (!names.every((name) => Object.hasOwn(parts, name))) throw new Error(`--only: memory,speed: got ${values.only}`);
+  for (const name of names) await parts[name]();
+}
+
+async function memory(many, maxSeconds, capacity) {
+  const table = tableOf('parse, filter, compress, write', 'pool', 'finished', 'most ahead', 'seconds', 'peak MiB', '');
+  const run = async (pool, load) => {
+    const title = load === 'files' ? 'the files of node_modules' : `${whole(load)} tasks`;
+    const limits = [pool === 'piscina' ? maxSeconds : Infinity, MAX_MIB, capacity];
+    const job = await figuresOf('job.mjs', [pool, load, ...limits], {}, ({ written, dropped, peak }) =>
+      note(`${POOLS[pool]}, ${title}: ${whole(written + dropped)} finished, ${whole(peak)} MiB`),
+    );
+    const { pulled, written, dropped, ahead, seconds, peak, stoppedAt } = job;
+    if (!stoppedAt && written + dropped !== (load === 'files' ? pulled : load)) throw new Error(`${pool} lost tasks`);
+    const remark = stoppedAt ? `stopped at ${stoppedAt}` : '';
+    table.push([title, POOLS[pool], whole(written + dropped), whole(ahead), seconds.toFixed(1), whole(peak), remark]);
+    return job;
+  };
+  const jobs = [];
+  for (const load of ['files', FEW_TASKS, many]) {
+    jobs.push(await run('rearguard', load));
+    await run('piscina', load);
+  }
+  note('');
+  console.log(String(table));
+  const [, few, all] = jobs;
+  const ratio = all.peak / few.peak;
+  verdict(
+    `peak memory at ${whole(many)} tasks: ${ratio.toFixed(2)} × that at ${whole(FEW_TASKS)}, at most 1.2`,
+    ratio <= 1.2 && !all.stoppedAt,
+  );
+}
+
+async function speed(rounds, before) {
+  const row = (pipe, title = PIPES[pipe], env = {}) => ({ pipe, title, env, results: [] });
+  const old = (pipe) => row(pipe, `${PIPES[pipe]}: before`, { BENCH_BUILD: pathToFileURL(resolve(before)).href });
+  const [one, two, pushed] = [row('one'), row('two'), row('pushed')];
+  const [oneBefore, pushedBefore] = before ? [old('one'), old('pushed')] : [];
+  const rows = [two, one, oneBefore, row('pulled'), pushed, pushedBefore].filter(Boolean);
+  for (let round = 1; round <= rounds; round++) {
+    // No pipe is always the first of its pair.
+    for (const { pipe, title, env, results } of round % 2 ? rows : rows.toReversed()) {
+      note(`round ${round} of ${rounds}: ${title}`);
+      results.push(await figuresOf('tiny.mjs', [pipe, TINY_TASKS], env));
+    }
+  }
+  note('');
+  const table = tableOf(
+    `${whole(TINY_TASKS)} tiny tasks, 2 workers a pool`,
+    'tasks/s',
+    'min–max',
+    'processor µs a task',
+  );
+  for (const each of rows) {
+    const { median: rate, min, max } = summary(each, 'rate');
+    const used = median(each.results.map(({ processorUs }) => processorUs));
+    table.push([each.title, whole(rate), `${whole(min)}–${whole(max)}`, used.toFixed(2)]);
+  }
+  console.log(String(table));
+  compare(two, one, 'two pools', 'one', 0.4);
+  if (!before) return console.log('not compared with another build: name its folder with --before');
+  // As in the speed benchmark, 0.97 counts as equal.
+  compare(one, oneBefore, one.title, 'the build before', 0.97);
+  compare(pushed, pushedBefore, pushed.title, 'the build before', 0.97);
+}
+
+function compare(row, other, name, otherName, least) {
+  const ratio = timesAsGood(row, other, 'rate', true);
+  const byProcessor = timesAsGood(row, other, 'processorUs', false);
+  verdict(
+    `${name}: ${ratio.toFixed(2)} × the tasks a second of ${otherName} (${byProcessor.toFixed(2)} × by processor time), at least ${least}`,
+    ratio >= least,
+  );
+}
+
+function verdict(text, holds) {
+  console.log(`${text}: ${holds ? 'yes' : 'NO'}`);
+  if (!holds) process.exitCode = 1;
+}
+
+/** Runs a program that prints its figures as lines of JSON, and returns the last ones. */
+async function figuresOf(file, args, env, show) {
+  const program = spawn(process.execPath, [fileURLToPath(new URL(file, import.meta.url)), ...args], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env: { ...process.env, ...env },
+  });
+  const closed = once(program, 'close');
+  let figures;
+  for await (const line of createInterface(program.stdout)) {
+    figures = JSON.parse(line);
+    show?.(figures);
+  }
+  const [code, signal] = await closed;
+  if (code !== 0) throw new Error(`${file} ${args.join(' ')} ended with ${signal ?? `code ${code}`}`);
+  return figures;
+}
+
+const tableOf = (...head) =>
+  new Table({
+    head,
+    colAligns: head.map((_, at) => (at === 0 ? 'left' : 'right')),
+    style: { head: [], border: [], compact: true },
+  });
+
+const whole = (number) => Math.round(number).toLocaleString('en');

@@ -1,0 +1,110 @@
+// Parse, filter, compress and write, in a process of its own:
+//   job.mjs <pool> <files | number of tasks> <seconds> <MiB> [capacity]
+// It reports its figures four times a second, and stops at either limit.
+import { opendirSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { devNull } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { bufferCount, filter, from, mergeMap, noop } from 'rxjs';
+
+const [pool, load, seconds, mebibytes, capacity] = process.argv.slice(2);
+const SIZE = 2;
+const GROUP = 50;
+/** The writer has four writes under way, and each takes 1 ms, and 1 ms more for each 2 kB. */
+const WRITES = 4;
+const BYTES_PER_MS = 2000;
+
+function* filesIn(folder) {
+  const entries = opendirSync(folder);
+  for (let entry = entries.readSync(); entry; entry = entries.readSync()) {
+    if (entry.isDirectory()) yield* filesIn(join(folder, entry.name));
+    else if (entry.isFile() && /\.(mjs|js|ts)$/.test(entry.name)) yield join(folder, entry.name);
+  }
+  entries.closeSync();
+}
+
+function* lines(count) {
+  for (let id = 0; id < count; id++) yield `{"path":"module-${id}.js","exports":${id % 4}}`;
+}
+
+const { tasks, parser } =
+  load === 'files'
+    ? { tasks: filesIn(fileURLToPath(new URL('../../node_modules', import.meta.url))), parser: 'parseFile' }
+    : { tasks: lines(Number(load)), parser: 'parseLine' };
+
+const figures = { pulled: 0, dropped: 0, written: 0, ahead: 0 };
+function* counted() {
+  for (const task of tasks) {
+    figures.pulled++;
+    figures.ahead = Math.max(figures.ahead, figures.pulled - figures.dropped - figures.written);
+    // A source that never waits lets no timer fire.
+    if (figures.pulled % 65_536 === 0) check();
+    yield task;
+  }
+}
+
+const file = await open(devNull, 'w');
+async function write({ archive, count }) {
+  await file.write(archive);
+  await sleep(1 + Math.floor(archive.length / BYTES_PER_MS));
+  figures.written += count;
+}
+
+const between = (modules$) =>
+  modules$.pipe(
+    filter((module) => {
+      if (module.exports === 0) figures.dropped++;
+      return module.exports > 0;
+    }),
+    bufferCount(GROUP),
+  );
+
+const PIPES = {
+  async rearguard() {
+    const { mapAsync, pullFrom, solveWith } = await import('../../dist/node/index.js');
+    const worker = new URL('./rearguard.worker.mjs', import.meta.url);
+    const limits = capacity && { queueCapacity: Number(capacity), resultCapacity: Number(capacity) };
+    await pullFrom(counted())
+      .pipe(
+        solveWith(worker, { size: SIZE, solver: parser }),
+        between,
+        solveWith(worker, { size: SIZE, solver: 'compress', ...limits }),
+        mapAsync(write, { concurrency: WRITES }),
+      )
+      .forEach(noop);
+  },
+  async piscina() {
+    const { Piscina } = await import('piscina');
+    const filename = new URL('./piscina.worker.mjs', import.meta.url).href;
+    const solveWith = (name) => {
+      const threads = new Piscina({ filename, name, minThreads: SIZE, maxThreads: SIZE });
+      return mergeMap((task) => threads.run(task), 16 * SIZE);
+    };
+    await from(counted())
+      .pipe(solveWith(parser), between, solveWith('compress'), mergeMap(write, WRITES))
+      .forEach(noop);
+  },
+};
+
+const now = () => ({ ...figures, seconds: process.uptime(), peak: process.resourceUsage().maxRSS / 1024 });
+
+function end(stoppedAt) {
+  // The parent reads it from a pipe, to which Node writes synchronously.
+  console.log(JSON.stringify({ ...now(), stoppedAt }));
+  process.exit();
+}
+
+function check() {
+  const { peak, seconds: passed } = now();
+  if (peak > Number(mebibytes)) end(`${mebibytes} MiB`);
+  if (passed > Number(seconds)) end(`${seconds} s`);
+}
+
+setInterval(() => {
+  check();
+  console.log(JSON.stringify(now()));
+}, 250);
+await PIPES[pool]();
+end();

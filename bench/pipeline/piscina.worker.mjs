@@ -1,0 +1,3 @@
+import { SOLVERS } from './solvers.mjs';
+
+export const { parseFile, parseLine, compress } = SOLVERS;

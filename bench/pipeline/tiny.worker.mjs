@@ -1,0 +1,3 @@
+const { exposeSolver } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/worker.js`);
+
+export default exposeSolver((n) => n + 1);
