@@ -25,7 +25,7 @@ interface Link {
 }
 
 /** Returns the outlet whose emission has led to this call, if there is one. */
-export const emittingOutlet = (): Pausable | undefined => Reflect.get(globalThis, EMITTING);
+export const emittingOutlet = (): Pausable | undefined => (globalThis as { [EMITTING]?: Pausable })[EMITTING];
 
 /** Runs `work` as an emission of this outlet, or of none. */
 function emitAs(outlet: Pausable | undefined, work: () => void): void {
