@@ -59,18 +59,15 @@ export const OPERATORS = {
 const between = (min: number, max: number) => fc.integer({ min, max });
 
 const operators = (...without: string[]) =>
-  fc
-    .array(
-      fc.record({
-        name: fc.constantFrom(
-          ...(Object.keys(OPERATORS) as (keyof typeof OPERATORS)[]).filter((name) => !without.includes(name)),
-        ),
-        k: between(2, 4),
-      }),
-      { maxLength: 3 },
-    )
-    // Stages do not find each other if values reach a Subject later than they were emitted.
-    .filter((all) => !/observeOn.*share/.test(all.map(({ name }) => name).join()));
+  fc.array(
+    fc.record({
+      name: fc.constantFrom(
+        ...(Object.keys(OPERATORS) as (keyof typeof OPERATORS)[]).filter((name) => !without.includes(name)),
+      ),
+      k: between(2, 4),
+    }),
+    { maxLength: 3 },
+  );
 
 const crew = fc.record({
   size: between(1, 3),
