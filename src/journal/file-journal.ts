@@ -64,8 +64,8 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * path.
  *
  * **Save results in `processResult`** Without it, a result counts as taken as soon as `next` returns. If you save it after
- * the pool, with `concatMap`, `mergeMap` or `bufferCount` for example, a kill can lose it: the next run does not deliver it
- * again.
+ * the pool, in a later stage of the pipe, a kill can lose it: the next run does not deliver it again, unless `replay` is
+ * `results`.
  *
  * **Guarantees** The outcome of a task is in the file before you get its result, so the task is never executed again. Tasks
  * without an outcome are executed again. Each task has one record, whatever was killed when.

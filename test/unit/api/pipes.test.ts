@@ -110,6 +110,8 @@ describe('a pause reaches a pool', () => {
           rx.share(),
         ),
       ),
+    'two shares with pullFrom behind the first': (values$) =>
+      later(pullFrom(values$.pipe(rx.share()))).pipe(rx.share()),
     'inner pipes, then share': (values$) =>
       values$.pipe(
         rx.mergeMap((n) => pullFrom([n])),

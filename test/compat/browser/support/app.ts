@@ -36,7 +36,8 @@ export interface Serving {
 
 function listening(warnings: string[]): Logger {
   const logger = createLogger('warn');
-  const warn = (message: string): void => void warnings.push(message);
+  // On a busy machine, Rolldown warns that its plugins took long.
+  const warn = (message: string): void => void (message.includes('PLUGIN_TIMINGS') || warnings.push(message));
   return { ...logger, warn, warnOnce: warn, error: warn };
 }
 
