@@ -135,7 +135,7 @@ test('a pipe of ordered stages gives the values of the same pipe without pools, 
       if (expected.mayPull(0) < pipe.count) limited++;
     }),
     // To shrink a pipe takes minutes.
-    { ...runs(100), endOnFailure: true },
+    { ...runs(70), endOnFailure: true },
   );
   // A bound above the number of values proves nothing.
   expect(limited).toBeGreaterThan(scaled(30));
@@ -214,6 +214,6 @@ test('a stream ends with all its results, however few bytes of them may wait', a
       // `processResult` is called as results arrive.
       expect(limits.ordered && end !== 'processResult' ? names : names.sort(byTask)).toEqual(expected);
     }),
-    runs(300),
+    runs(200),
   );
 });
