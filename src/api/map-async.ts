@@ -6,9 +6,10 @@ import { isThenable } from '../interop/is-thenable.js';
 import { Outlet } from '../interop/pause.js';
 import { callable, checkAll, flag, or, whole } from '../options/option-rules.js';
 import { EMPTY_SOURCE } from '../source/failed-source.js';
+import { fromAsyncIterable } from '../source/from-async-iterable.js';
 import { fromObservable } from '../source/from-observable.js';
 import { Pump } from '../source/pump.js';
-import { isAnyObservable } from '../source/to-rxjs-observable.js';
+import { isAnyObservable, toObservable } from '../source/to-rxjs-observable.js';
 
 /** Options of `mapAsync`. An option that is `undefined` has its default. */
 export interface MapAsyncOptions {
@@ -40,14 +41,18 @@ export interface MapAsyncContext {
  *
  * @typeParam T - value.
  * @typeParam R - result.
- * @param project - returns a result, a promise of one, or an Observable of any number of them. An array is one result.
+ * @param project - returns a result, a promise of one, or an Observable or async generator of any number of them. An
+ * array or a stream is one result.
  * @returns an operator. The Observable that it returns is a `PausableObservable`, and cold if its source is.
  * @throws OptionError: `project` is no function, or an option is unknown or invalid.
  * @example
  * {@includeCode ../../docs/snippets/guides/whole-pipe.ts}
  */
 export function mapAsync<T, R>(
-  project: (value: T, context: MapAsyncContext) => Observable<R> | InteropObservable<R> | PromiseLike<R> | R,
+  project: (
+    value: T,
+    context: MapAsyncContext,
+  ) => Observable<R> | InteropObservable<R> | AsyncGenerator<R> | PromiseLike<R> | R,
   options?: MapAsyncOptions,
 ): OperatorFunction<T, R> {
   callable()(project, 'the first argument of mapAsync');
@@ -98,14 +103,18 @@ function run<T, R>(
         return aborter.signal;
       },
     };
-    calls.set(call, () => aborter.abort());
+    let isSettled = false;
+    const settled = (): void => {
+      isSettled = true;
+    };
+    // The result may still use the signal, as the body of a response does.
+    calls.set(call, () => isSettled || aborter.abort());
+    if (!ordered || calls.size === 1) call.start();
     try {
-      call.open(resultsOf<R>(project(value, context)));
+      call.open(resultsOf<R>(project(value, context), error, settled));
     } catch (thrown) {
-      return error(thrown);
+      error(thrown);
     }
-    if (ordered) advance();
-    else call.start();
   };
 
   subscriber.add(() => {
@@ -117,10 +126,18 @@ function run<T, R>(
   });
   subscriber.add(outlet.connect(subscriber));
   outlet.onResume = () => {
-    for (const call of [...calls.keys()]) call.run();
+    const waiting = [...calls];
+    // The first may fill the next stage again, so they take turns.
+    if (!ordered && waiting[0] && calls.delete(waiting[0][0])) calls.set(...waiting[0]);
+    for (const [call] of waiting) call.run();
   };
-  source = fromObservable(source$.pipe(tap({ error })), undefined)(
+  fromObservable(source$.pipe(tap({ error })), undefined)(
     {
+      opening(opened) {
+        source = opened as Source;
+        if (subscriber.closed) source.close();
+        else source.request(concurrency);
+      },
       next: (values) =>
         inContext(() => {
           for (const value of values) if (!subscriber.closed) begin(value);
@@ -133,16 +150,17 @@ function run<T, R>(
     },
     { stage: { outlet, cancel: error } },
   );
-  if (subscriber.closed) source.close();
-  else source.request(concurrency);
 }
 
 /** Makes a source of what a call has returned. */
-function resultsOf<R>(returned: unknown): OpenSource<R> {
+function resultsOf<R>(returned: unknown, error: (thrown: unknown) => void, settled: () => void): OpenSource<R> {
   if (typeof returned === 'object' && returned && isAnyObservable(returned))
-    return fromObservable(returned as Observable<R>, undefined);
+    return fromObservable(toObservable(returned as Observable<R>).pipe(tap({ error })), undefined);
+  if (Object(returned)[Symbol.toStringTag] === 'AsyncGenerator')
+    return fromAsyncIterable(returned as AsyncGenerator<R>);
   return (sink) => {
     const settle = (result: unknown): void => {
+      settled();
       sink.next([result as R]);
       sink.end();
     };

@@ -8,7 +8,8 @@ import { fromObservable } from '../source/from-observable.js';
  * scheduler, or a loop with `for await`. Ordinary operators may stand between them.
  *
  * **Backpressure** It emits nothing while one of those stages is full, so with several subscribers the slowest counts.
- * A plain subscriber never pauses it. It completes only after all values were emitted; an error does not wait.
+ * A plain subscriber never pauses it. It completes only after all values were emitted. An error does not wait, but
+ * that of a pool's scheduler comes after the results of the tasks that were accepted.
  *
  * @typeParam T - what is emitted.
  * @example

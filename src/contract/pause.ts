@@ -7,6 +7,8 @@ export interface Pausable {
   readonly pausedBy: Set<Pauser>;
   /** The relay that the value which is being emitted has passed last. It is paused as well. */
   via: Pausable | undefined;
+  /** Whether the operators behind all its subscribers lead to this input. */
+  feedsOnly(pauser: Pauser): boolean;
   resumeFor(pauser: Pauser): void;
   /** Calls `work` when the values that are being emitted together have all been emitted. */
   afterBatch(work: () => void): void;
@@ -16,6 +18,8 @@ export interface Pausable {
 export interface Pauser {
   /** The output of the same stage. While that is paused, this input may stay full. */
   readonly outlet: Pausable | undefined;
+  /** Called by an output that has found it. */
+  connected(): void;
   /** Pauses an output if this input is full, unless the input waits for that output. */
   pauseIfFull(outlet: Pausable): void;
 }

@@ -178,7 +178,7 @@ export interface PoolOptions<T = unknown> {
    *
    * The default adapts. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
    * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB, and so may
-   * those of an Observable. `fromDemand` is limited only if you set this option.
+   * those of an Observable that cannot be paused. `fromDemand` is limited only if you set this option.
    */
   readonly queueBytes?: number | undefined;
   /**

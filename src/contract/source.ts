@@ -34,9 +34,9 @@ export interface SourceSink<T> {
   fail(error: unknown): void;
   /**
    * Called before user code runs while a source is being opened. `source.close()` then closes what is not open yet, and
-   * nothing more is started.
+   * nothing more is started. A source that pushes can be given credits from then on.
    */
-  opening?(source: Pick<Source, 'close'>): void;
+  opening?(source: Pick<Source, 'close'> & Partial<Pick<Source, 'request'>>): void;
 }
 
 /** A scheduler seen through credits: it produces nothing that was not requested. */
@@ -50,7 +50,7 @@ export interface Source {
    * this, tasks that were already pulled reach the sink before this returns. Nothing reaches the sink afterwards.
    */
   close(): void;
-  /** The values are pushed, so they exist whether they are requested or not. */
+  /** The values are pushed, and exist whether they are requested or not: no stage was found that could be paused. */
   readonly isPushed?: boolean | undefined;
   /** Each request costs a query, so the source should be asked seldom, and for many tasks. */
   readonly isPaged?: boolean | undefined;
@@ -82,6 +82,8 @@ export interface EventLoop {
 export interface Stage {
   /** Its own outlet, or that of the stage which iterates over its results. Undefined if there is none so far. */
   readonly outlet: Pausable | undefined;
+  /** It takes nothing until an earlier call of an ordered `mapAsync` has ended. */
+  readonly awaitsTurn?: boolean;
   /** Values that an earlier stage emits together should be delivered together. */
   readonly takesBatches?: boolean;
   /** Ends the stage at once with an error. */

@@ -18,6 +18,7 @@ const EMITTING = Symbol.for('rearguard.emitting');
 /** A subscriber of RxJS, with the internals that link it to its neighbours. */
 interface Link {
   next(value: unknown): void;
+  add?(teardown: () => void): void;
   readonly destination?: Link | null;
   readonly _finalizers?: unknown;
   [INLET]?: Pauser;
@@ -44,6 +45,9 @@ function setEmitting(outlet: Pausable | undefined): void {
   else Reflect.deleteProperty(globalThis, EMITTING);
 }
 
+/** While no inlet is full, no pipe pays for a relay. */
+let fullInlets = 0;
+
 /** Only during a call of `readFor`. */
 let reading: Pausable | undefined;
 
@@ -69,7 +73,11 @@ export class Outlet implements Pausable {
   onResume: (() => void) | undefined;
   /** Called by `fail`. */
   onFail: (() => void) | undefined;
+  /** For each subscriber, the end of its chain of operators. */
+  private ends: readonly Link[] = [];
   private inlets: readonly Pauser[] = [];
+  /** Chains of operators that lead to no stage. They get a relay once one may be needed. */
+  private loose: readonly Link[] = [];
   /** Set during a batch. */
   private afterwards: (() => void)[] | undefined;
   private hasFailed = false;
@@ -82,21 +90,29 @@ export class Outlet implements Pausable {
   connect(subscriber: object): () => void {
     let last = subscriber as Link;
     while (!last[INLET] && last.destination?.destination) last = last.destination;
-    if (last !== subscriber) last[INLET] ??= relay(last);
-    const inlet = last[INLET];
-    if (!inlet) return () => undefined;
-    (subscriber as Link)[WATCHED] = true;
-    this.inlets = [...this.inlets, inlet];
+    if (last[INLET] || last !== subscriber) (subscriber as Link)[WATCHED] = true;
+    last[INLET]?.connected();
+    const isLoose = !last[INLET] && last !== subscriber;
+    this.setEnds([...this.ends, last], isLoose ? [...this.loose, last] : this.loose);
+    // Whoever has paused it may not have known of this subscriber, and pauses it again at the next value.
+    for (const pauser of [...this.pausedBy]) this.resumeFor(pauser);
     return () => {
-      const at = this.inlets.indexOf(inlet);
-      this.inlets = this.inlets.filter((_, each) => each !== at);
-      this.resumeFor(inlet);
+      this.setEnds(without(this.ends, last), without(this.loose, last));
+      if (last[INLET]) this.resumeFor(last[INLET]);
     };
+  }
+
+  feedsOnly(pauser: Pauser): boolean {
+    return this.ends.every((last) => last[INLET] === pauser);
   }
 
   /** Runs `emit`, which emits any number of values. It must look at `isPaused` before each, and call `emitted` after each. */
   batch(emit: () => void): void {
     if (this.afterwards) return emitAs(this, emit);
+    if (fullInlets > 0 && this.loose.length > 0) {
+      for (const last of this.loose) last[INLET] ??= relay(last);
+      this.setEnds(this.ends, []);
+    }
     const afterwards: (() => void)[] = [];
     this.afterwards = afterwards;
     try {
@@ -125,17 +141,32 @@ export class Outlet implements Pausable {
     this.hasFailed = true;
     this.onFail?.();
   }
+
+  private setEnds(ends: readonly Link[], loose: readonly Link[]): void {
+    this.ends = ends;
+    this.loose = loose;
+    this.inlets = ends.flatMap((last) => last[INLET] ?? []);
+  }
+}
+
+function without<V>(values: readonly V[], value: V): V[] {
+  const at = values.indexOf(value);
+  return values.filter((_, each) => each !== at);
 }
 
 /** The input of a stage. While it is full, it pauses each outlet that sends it a value. */
 export class Inlet implements Pauser {
-  private readonly stage: Pick<Stage, 'outlet'> | undefined;
+  private readonly stage: Pick<Stage, 'outlet' | 'awaitsTurn'> | undefined;
   private readonly paused = new Set<Pausable>();
   private subscriber: Link | undefined;
   /** Number of values since the inlet became full, with the one that filled it. */
   private excess = 0;
+  /** The excess at which it looks for new subscriptions next. */
+  private watchAt = 1;
+  /** An outlet has found it by its subscriber. */
+  isConnected = false;
 
-  constructor(stage: Pick<Stage, 'outlet'> | undefined, subscriber?: object) {
+  constructor(stage: Pick<Stage, 'outlet' | 'awaitsTurn'> | undefined, subscriber?: object) {
     this.stage = stage;
     this.subscriber = subscriber as Link | undefined;
   }
@@ -148,6 +179,21 @@ export class Inlet implements Pauser {
     return this.excess > 0;
   }
 
+  /** Whether it has paused an outlet that feeds something else too, such as a Subject. */
+  get hasPausedShared(): boolean {
+    for (const outlet of this.paused) if (!outlet.feedsOnly(this)) return true;
+    return false;
+  }
+
+  /** Whether it waits for a loop of which nothing is known. */
+  get waitsForLoop(): boolean {
+    return endsInLoop(this);
+  }
+
+  connected(): void {
+    this.isConnected = true;
+  }
+
   /** Runs `subscribe`. What that emits at once does not come from the outlet in whose callback this may be called. */
   connect(subscriber: object, subscribe: () => void): void {
     this.subscriber = subscriber as Link;
@@ -158,8 +204,12 @@ export class Inlet implements Pauser {
   /** Called for each value that arrives at or above the high mark. */
   fill(): void {
     const count = ++this.excess;
-    // Again at each power of two, because operators may have subscribed to something new.
-    if ((count & (count - 1)) === 0 && this.subscriber) this.watchEntries(this.subscriber);
+    if (count === 1) fullInlets++;
+    // That takes time for each open subscription. So it is repeated only if values keep coming.
+    if (count >= this.watchAt && this.subscriber) {
+      this.watchAt = 2 * count;
+      this.watchEntries(this.subscriber);
+    }
     this.pauseEmitting();
   }
 
@@ -167,6 +217,8 @@ export class Inlet implements Pauser {
   release(): void {
     if (!this.isFull) return;
     this.excess = 0;
+    this.watchAt = Math.min(this.watchAt, 256);
+    fullInlets--;
     // Each gets to emit a value, even if the first fills the inlet again.
     const outlets = [...this.paused];
     this.paused.clear();
@@ -175,6 +227,8 @@ export class Inlet implements Pauser {
 
   pauseIfFull(outlet: Pausable): void {
     if (!this.isFull || outlet.pausedBy.has(this) || waitsFor(this, outlet)) return;
+    // The call whose turn it is may need the same source.
+    if (this.stage?.awaitsTurn && !outlet.feedsOnly(this)) return;
     this.paused.add(outlet);
     outlet.pausedBy.add(this);
   }
@@ -216,9 +270,12 @@ function relay(last: Link): Inlet {
     } else outlet.batch(() => next.call(last, value));
     if (outlet.isPaused) inlet.fill();
   };
+  last.add?.(() => inlet.release());
   return inlet;
 }
 
 /** Whether an inlet cannot be emptied while `target` is paused, because results are fed back into the pipe. */
 const waitsFor = ({ outlet }: Pauser, target: Pausable): boolean =>
   outlet === target || (outlet !== undefined && [...outlet.pausedBy].some((later) => waitsFor(later, target)));
+
+const endsInLoop = ({ outlet }: Pauser): boolean => !outlet || [...outlet.pausedBy].some(endsInLoop);

@@ -66,9 +66,9 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   private takenLength = 0;
   private stayAtExit: (() => void) | undefined;
   private events: SinkEvents | undefined;
-  /** Continues to restore outcomes when the consumer has taken some. */
   /** Estimated size of the outcome of an earlier run that was delivered last. */
   private restoredBytes = 0;
+  /** Continues to restore outcomes when the consumer has taken some. */
   private restoreMore: (() => void) | undefined;
   private known: KnownOutcomes | undefined;
   inOrder: OutcomesByName | undefined;

@@ -15,7 +15,7 @@ export function outcomeSink(output: PushOutput, inContext: InContext): ResultSin
       for (const outcome of outcomes) {
         if (muted || output.closed) taken++;
         else if (outcome.status === 'done') taken += output.emit(outcome);
-        else output.emitNow(outcome);
+        else output.emitExtra(outcome);
       }
     });
     return taken;

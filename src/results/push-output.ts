@@ -11,8 +11,6 @@ export class PushOutput implements ValueOutput {
   private readonly consumer: Consumer<unknown>;
   private readonly outer: SinkEvents;
   private readonly waiting = new ArrayQueue<unknown>();
-  /** Room that was taken away by values which went past a pause. */
-  private owed = 0;
   private isFlushing = false;
   private isOver = false;
   private hasDropped = false;
@@ -53,12 +51,9 @@ export class PushOutput implements ValueOutput {
     return 1;
   }
 
-  /** Emits a value that is no result and must not wait. In a pause it takes room, or such values would have no bound. */
-  emitNow(value: unknown): void {
-    this.pass(value);
-    if (!this.consumer.outlet?.isPaused) return;
-    this.owed++;
-    this.outer.consumed(-1);
+  /** Emits a value for which no room was reserved. It takes room while it waits, or such values would have no bound. */
+  emitExtra(value: unknown): void {
+    if (this.emit(value) === 0) this.outer.consumed(-1);
   }
 
   private pass(value: unknown): void {
@@ -68,21 +63,19 @@ export class PushOutput implements ValueOutput {
 
   private flush(inContext: InContext): void {
     const { waiting, consumer } = this;
-    if (this.isFlushing || waiting.size + this.owed === 0) return;
-    let taken = this.owed;
-    let isEmptied = false;
-    this.owed = 0;
+    if (this.isFlushing || waiting.size === 0) return;
+    let taken = 0;
+    let isLast = false;
     inContext(() => {
       this.isFlushing = true;
-      const hadValues = waiting.size > 0;
       for (; waiting.size > 0 && !consumer.outlet?.isPaused; taken++) {
         const value = waiting.take();
         if (!this.closed) this.pass(value);
       }
       this.isFlushing = false;
-      isEmptied = hadValues && waiting.size === 0;
+      isLast = this.isOver && waiting.size === 0;
     });
     this.outer.consumed(taken);
-    if (isEmptied && this.isOver && waiting.size === 0) this.outer.drained();
+    if (isLast) this.outer.drained();
   }
 }

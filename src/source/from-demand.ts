@@ -1,7 +1,8 @@
-import { Observable, Subject, tap } from 'rxjs';
+import { Observable, Subject, type Subscription, tap } from 'rxjs';
 import type { DemandScheduler } from '../contract/scheduler.js';
 import type { OpenSource, Overflow } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
+import { rxjsClock } from '../runtime/clocks.js';
 import { openPushed } from './open-push-source.js';
 import type { OverflowBuffer } from './overflow-buffer.js';
 import { isAnyObservable, toObservable } from './to-rxjs-observable.js';
@@ -78,6 +79,10 @@ function checked<T>(projected: Observable<T>): Observable<T> {
   throw new SourceError('the function given to fromDemand must return an Observable');
 }
 
+/** From so many unanswered values on, less demand than that waits for more, until none has come for so many ms. */
+const PAGE = 32;
+const QUIET_MS = 10;
+
 /** Emits how many values are missing, and requests each of them only once. */
 class Demand {
   readonly demand$: Observable<number>;
@@ -86,6 +91,7 @@ class Demand {
   /** Number of values that were requested and have not come yet. */
   private unanswered = 0;
   private isEmitting = false;
+  private timer: Subscription | undefined;
 
   constructor(gate: Pick<OverflowBuffer<unknown>, 'missing'>) {
     this.gate = gate;
@@ -98,8 +104,16 @@ class Demand {
     });
   }
 
-  emitMissing(): void {
+  emitMissing(isDue = false): void {
     if (this.isEmitting) return;
+    this.timer?.unsubscribe();
+    const { unanswered } = this;
+    const wanted = this.gate.missing - unanswered;
+    // The source is slower than the workers, or has sent a short page and must be asked again.
+    if (!isDue && wanted > 0 && wanted < unanswered && unanswered >= PAGE) {
+      this.timer = rxjsClock.schedule(() => this.emitMissing(true), QUIET_MS);
+      return;
+    }
     this.isEmitting = true;
     while (this.gate.missing > this.unanswered) {
       const increment = this.gate.missing - this.unanswered;
@@ -115,6 +129,7 @@ class Demand {
   }
 
   complete(): void {
+    this.timer?.unsubscribe();
     this.increments$.complete();
   }
 }

@@ -1,7 +1,10 @@
+import type { Subscription } from 'rxjs';
+import { warn } from '#platform';
 import { ArrayQueue } from '../collections/array-queue.js';
 import type { Overflow, SourceSink, Stage } from '../contract/source.js';
 import { OverflowError } from '../errors/error-classes.js';
 import { emittingOutlet, Inlet } from '../interop/pause.js';
+import { rxjsClock } from '../runtime/clocks.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../wire/estimate-bytes.js';
 
 const MIB = 2 ** 20;
@@ -11,6 +14,10 @@ const VALUE_BYTES = 32;
 /** The source is paused when so many values or bytes have no credit, and resumed below half of both. */
 const HIGH_MARK = 16;
 const HIGH_MARK_BYTES = MIB;
+const STALL_MS = 10_000;
+const STALLED =
+  'a pipe has paused its source through a Subject, and the loop or stream at its end has taken nothing for 10 s. ' +
+  'If its results are fed back into that Subject, it waits for itself: write the cycle without a stream, or use child tasks';
 
 type Ending = { readonly kind: 'end' } | { readonly kind: 'fail'; readonly error: unknown };
 
@@ -33,7 +40,6 @@ export interface Pusher {
  */
 export class OverflowBuffer<T> {
   dropped = 0;
-  readonly isPushed = true;
   readonly inlet: Inlet;
   private readonly sink: SourceSink<T>;
   private readonly pusher: Pusher;
@@ -49,6 +55,9 @@ export class OverflowBuffer<T> {
   private isCollecting = false;
   private ending: Ending | undefined;
   private closed = false;
+  /** No credit has come since `stallTimer` was set. */
+  private isStalled = false;
+  private stallTimer: Subscription | undefined;
 
   constructor(sink: SourceSink<T>, pusher: Pusher) {
     this.sink = sink;
@@ -60,6 +69,10 @@ export class OverflowBuffer<T> {
     this.highMark = Math.min(HIGH_MARK, this.limit);
   }
 
+  get isPushed(): boolean {
+    return !this.inlet.isConnected;
+  }
+
   /** Number of credits without a value; negative if values wait for credits. */
   get missing(): number {
     return this.credits - this.waiting.size;
@@ -67,6 +80,7 @@ export class OverflowBuffer<T> {
 
   request(count: number): void {
     if (this.closed) return;
+    this.isStalled = false;
     this.forgetBytes(count);
     this.credits += count;
     this.flush();
@@ -85,7 +99,7 @@ export class OverflowBuffer<T> {
     if (this.missing <= 0 && !this.makeRoom(value)) return;
     this.sink.handovers?.handed(value);
     this.waiting.push(value);
-    if (this.inlet.isFull || -this.missing >= this.highMark || this.isLarge(1)) this.inlet.fill();
+    if (this.inlet.isFull || -this.missing >= this.highMark || this.isLarge(1)) this.fill();
     if (this.credits > 0 && !this.isCollecting) this.flushWithBatch(value);
   }
 
@@ -103,13 +117,34 @@ export class OverflowBuffer<T> {
     this.closed = true;
     this.waiting.clear();
     this.pusher.stop();
-    this.inlet.release();
+    this.release();
   }
 
   private endWith(ending: Ending): void {
     this.ending ??= ending;
     this.flush();
+    this.release();
+  }
+
+  private fill(): void {
+    this.inlet.fill();
+    if (!this.stallTimer && this.inlet.hasPausedShared) this.watchForStall();
+  }
+
+  private release(): void {
+    this.stallTimer?.unsubscribe();
     this.inlet.release();
+  }
+
+  /** Results that are fed back through a stream form a cycle that no stage can see. It must not stand still without a word. */
+  private watchForStall(): void {
+    this.isStalled = true;
+    this.stallTimer = rxjsClock.schedule(() => {
+      const { inlet, isStalled } = this;
+      if (isStalled && inlet.hasPausedShared && inlet.waitsForLoop) return warn(STALLED);
+      this.stallTimer = undefined;
+      if (inlet.isFull && !isStalled) this.watchForStall();
+    }, STALL_MS);
   }
 
   /** Whether the values without credit have reached this fraction (1 / `parts`) of the high mark for bytes. */

@@ -1,18 +1,19 @@
 import type { Observer } from 'rxjs';
 import { ArrayQueue } from '../collections/array-queue.js';
-import type { OpenSource, Source, SourceSink } from '../contract/source.js';
+import type { OpenSource, Source, SourceSink, Stage } from '../contract/source.js';
 import type { Outlet } from '../interop/pause.js';
 import type { InContext } from '../results/result-sink.js';
 import { rxjsClock } from '../runtime/clocks.js';
 import { eventLoopOf } from '../runtime/event-loop.js';
 import { TimeSlice } from '../runtime/time-slice.js';
+import { OverflowBuffer } from './overflow-buffer.js';
 
 /** Number of values that a source is asked for at once if each request costs a query or a message. */
 const PAGE = 256;
 
 /** Emits the values of a source while an outlet is not paused. It takes a value only when it can emit it. */
-export class Pump<T> implements SourceSink<T> {
-  private readonly outlet: Outlet;
+export class Pump<T> implements SourceSink<T>, Stage {
+  readonly outlet: Outlet;
   private readonly observer: Observer<T>;
   private readonly inContext: InContext;
   private readonly loop = eventLoopOf(rxjsClock);
@@ -31,11 +32,19 @@ export class Pump<T> implements SourceSink<T> {
     this.observer = observer;
   }
 
-  /** Opens the source. Nothing is requested or emitted before `start`, but an error is passed on. */
+  get awaitsTurn(): boolean {
+    return this.phase === 'waiting';
+  }
+
+  cancel(reason: unknown): void {
+    this.observer.error(reason);
+  }
+
+  /** Opens the source. Nothing is requested or emitted before `start`, which may come first, but an error is passed on. */
   open(open: OpenSource<T>): void {
-    const stage = { outlet: this.outlet, cancel: (error: unknown) => this.observer.error(error) };
-    this.source = open(this, { stage });
+    this.source = open(this, { stage: this });
     if (this.phase === 'closed') this.source.close();
+    else if (this.phase === 'started') this.run();
   }
 
   start(): void {
@@ -67,6 +76,14 @@ export class Pump<T> implements SourceSink<T> {
     });
   }
 
+  /** An Observable may emit while it is subscribed to. */
+  opening(source: Partial<Source>): void {
+    if (!source.request) return;
+    this.source = source as Source;
+    if (this.phase === 'closed') this.source.close();
+    else this.run();
+  }
+
   next(values: T[]): void {
     if (this.phase === 'closed') return;
     for (const value of values) this.values.push(value);
@@ -92,8 +109,8 @@ export class Pump<T> implements SourceSink<T> {
         this.observer.next(values.take());
         outlet.emitted();
         // An endless source must not keep timers and workers from being heard.
-        if (!source?.isPushed && this.slice.count()) this.requestLater(page);
-      } else if (this.ending || this.cancelYield || this.credits >= page) return;
+        if (!(source instanceof OverflowBuffer) && this.slice.count()) this.requestLater(page);
+      } else if (!source || this.ending || this.cancelYield || this.credits >= page) return;
       // A page may arrive value by value, and may be short.
       else if (page > 1) this.requestLater(page);
       else this.request(1);

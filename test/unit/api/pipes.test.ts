@@ -483,6 +483,15 @@ describe.each<[string, (rows: ReturnType<typeof fromDemand<number>>) => Numbers]
   });
 });
 
+it('a source that is slower than the workers is asked in pages too', async () => {
+  const query = vi.fn((count: number) => rx.interval(2).pipe(rx.take(count)));
+  const scheduler = fromDemand((demand$) => demand$.pipe(rx.concatMap(query), rx.take(600)));
+  const run = collect(workerPool({ scheduler, worker: same(), size: 1, queueCapacity: 128 }));
+  await settle();
+  expect(run.values).toHaveLength(600);
+  expect(query.mock.calls.length).toBeLessThan(15);
+});
+
 describe('mapAsync', () => {
   const DELAYS = [30, 10, 5, 1];
   it.each([
@@ -552,6 +561,65 @@ describe('mapAsync', () => {
     );
     await settle();
     expect([run.values, run.ending]).toEqual([[1, 2], expect.any(SyntaxError)]);
+  });
+
+  it('works on a synchronous source while that emits, as concatMap does', () => {
+    const failing$ = rx.concat(
+      rx.of(1, 2),
+      rx.throwError(() => 'broken'),
+    );
+    expect(collect(failing$.pipe(mapAsync((n) => rx.of(n))))).toEqual({ values: [1, 2], ending: 'broken' });
+    expect(
+      collect(
+        rx.range(0, 1e9).pipe(
+          mapAsync(() => rx.range(0, 1e9)),
+          rx.take(2),
+        ),
+      ).values,
+    ).toEqual([0, 1]);
+  });
+
+  it('passes on at once the error of a call whose turn has not come', async () => {
+    const calls = [
+      rx.NEVER,
+      rx.concat(
+        rx.of(1),
+        rx.throwError(() => 'broken'),
+      ),
+    ];
+    expect(collect(rx.from(calls).pipe(mapAsync((each) => each, { concurrency: 2, ordered: true }))).ending).toBe(
+      'broken',
+    );
+  });
+
+  it('lets a call that waits for its turn not pause what the first one reads', async () => {
+    const shared$ = pullFrom(ALL).pipe(rx.share());
+    const half = (rest: number) => shared$.pipe(rx.filter((n) => n % 2 === rest));
+    const run = collect(rx.of(0, 1).pipe(mapAsync(half, { concurrency: 2, ordered: true })));
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([COUNT, 'complete']);
+  });
+
+  it('gives each call its turn in front of a slow stage', async () => {
+    async function* letters(letter: string) {
+      for (const _ of ALL) yield letter;
+    }
+    const slow = mapAsync((letter: string) => wait(1).then(() => letter));
+    const run = collect(
+      rx.of('a', 'b').pipe(
+        mapAsync((letter) => pullFrom(ALL).pipe(rx.map(() => letter)), { concurrency: 2 }),
+        slow,
+      ),
+    );
+    const generated = collect(rx.of('c').pipe(mapAsync(letters)));
+    await settle();
+    expect(run.values.slice(0, COUNT).filter((letter) => letter === 'b').length).toBeGreaterThan(COUNT / 4);
+    expect(generated.values).toEqual(ALL.map(() => 'c'));
+  });
+
+  it('leaves the signal of a finished call alone', async () => {
+    const signal = await rx.firstValueFrom(rx.of(1).pipe(mapAsync(async (_, { signal }) => signal)));
+    expect(signal.aborted).toBe(false);
   });
 
   it('names a wrong argument', () => {

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
 import { mapAsync, type OpenPoolOptions, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
 import { inlineNats, inlineWorker } from 'rearguard/testing';
-import { lastValueFrom, map, tap, toArray } from 'rxjs';
+import { filter, lastValueFrom, map, Subject, tap, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { latest } from '../../support/mission.js';
@@ -59,6 +60,24 @@ describe('results that wait are bounded by their bytes', () => {
     first.release();
     await settle();
     expect(run.values).toHaveLength(COUNT);
+  });
+
+  it.each([false, true])('if tasks were taken back from the workers; ordered: %s', async (ordered) => {
+    let made = 0;
+    const worker = inlineWorker((n: number) => (n < 2000 ? 0 : wait(5).then(() => `${++made}${RESULT}`)));
+    const end = stuck<unknown>();
+    const large = filter((result) => result !== 0);
+    const run = collect(
+      workerPool({ scheduler: counted(2000 + COUNT), worker, size: 2, ordered, resultBytes }).pipe(
+        large,
+        mapAsync(end.pass),
+      ),
+    );
+    await settle();
+    expect(made).toBeLessThan(70);
+    end.release();
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([COUNT, 'complete']);
   });
 
   it('and so are the tasks that they become in the next pool', async () => {
@@ -161,6 +180,24 @@ describe('a task that waits for its consumer', () => {
     expect(String(warnings.mock.calls[0]?.[0])).toContain('{ rows: 1000 }');
     await settle(Promise.all([pool.terminate(), host.close(), local.close()]));
   });
+});
+
+it('a cycle through a stream that stands still warns once', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warnings.mockRestore());
+  const found$ = new Subject<number>();
+  const stream = Readable.from(pullFrom(found$)).pipe(new PassThrough({ objectMode: true }));
+  const run = pullFrom(stream).subscribe((n) => {
+    if (n > 8) return;
+    found$.next(n + 1);
+    found$.next(n + 1);
+  });
+  await waitUntil(() => found$.observed);
+  found$.next(0);
+  await waitUntil(() => vi.advanceTimersByTime(1000) && warnings.mock.calls.length > 0);
+  await settle();
+  expect(warnings.mock.calls).toEqual([[expect.stringContaining('fed back'), expect.anything()]]);
+  run.unsubscribe();
 });
 
 it('natsPool is paused by a later stage', async () => {

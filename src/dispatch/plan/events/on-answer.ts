@@ -92,7 +92,7 @@ function deliver(
       const isWholeAnswer = start === 0 && end === values.length;
       const done = (isWholeAnswer ? tasks : tasks.slice(start, end)) as readonly Task[];
       const results = isWholeAnswer ? values : values.slice(start, end);
-      recordResults(feed, done[0] as Task, results);
+      recordResults(feed, done, results);
       feed.queue.settled(done);
       recordDone(state, feed, done, times ? sum(times, start, end) : mean * (end - start));
       commands.push({

@@ -24,7 +24,7 @@ export function onPartialResults(state: PlanState, event: PlanEvent & { type: 'p
     several.received += fresh.length;
     several.delivered += fresh.length;
     feed.outstandingResultCredit -= fresh.length;
-    recordResults(feed, task, fresh);
+    recordResults(feed, [task], fresh);
     commands.push({ type: 'parts', feed: feed.id, worker: worker.id, task, values: fresh });
   }
 }

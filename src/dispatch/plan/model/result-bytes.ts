@@ -1,16 +1,17 @@
 import type { Task } from '../../../contract/task.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../../../wire/estimate-bytes.js';
-import { activeOrder, isHead } from './advance-ordered-head.js';
+import { activeOrder } from './advance-ordered-head.js';
 import type { Feed } from './plan-state.js';
 
 /** Number of results of a feed that are measured even if none has to wait. */
 const FIRST_RESULTS = 8;
 
-/** Counts results that wait for the consumer from now on. `task` gave the first of them, and is not settled yet. */
-export function recordResults(feed: Feed, task: Task, values: readonly unknown[]): void {
+/** Counts results that wait for the consumer from now on. One task gave all, or each gave one. They are not settled yet. */
+export function recordResults(feed: Feed, tasks: readonly Task[], values: readonly unknown[]): void {
   const { unconsumed, resultSize, order } = feed;
   feed.unconsumed += values.length;
-  if (order && isHead(feed, task)) order.released += feed.emittingTasks.has(task) ? values.length : 1;
+  const inTurn = order ? tasks.findIndex(({ seq }, at) => seq !== order.head + at) : 0;
+  if (order) order.released += inTurn < 0 ? values.length : inTurn;
   // Small results that are taken at once are not worth the time.
   const matters = unconsumed > 0 || feed.isMultiResult || resultSize > SMALL_TASK_BYTES || feed.done < FIRST_RESULTS;
   if (!matters || feed.resultBytes === undefined) return;

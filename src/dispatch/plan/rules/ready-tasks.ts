@@ -2,6 +2,7 @@ import type { Task } from '../../../contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { type Lane, serves } from '../model/lanes.js';
 import { type Feed, isFeedClosed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
+import { isFullByBytes } from '../model/result-bytes.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued } from '../model/running-totals.js';
 
@@ -11,6 +12,8 @@ import { anyQueued } from '../model/running-totals.js';
  */
 export function nextReadyTask(feed: Feed, room: number): Task | undefined {
   if (feed.queue.ready === 0 || (feed.isMultiResult && room === 0)) return undefined;
+  // Tasks that were put back have kept their room by count, but not by bytes.
+  if (!feed.isMultiResult && isFullByBytes(feed) && !waitsForHead(feed)) return undefined;
   const first = feed.queue.peek(room);
   if (!first || isHead(feed, first)) return first;
   // Spare workers are for the other streams.
@@ -19,6 +22,9 @@ export function nextReadyTask(feed: Feed, room: number): Task | undefined {
   const others = resultRoomBehindHead(feed);
   return others === 0 ? undefined : feed.queue.peek(others);
 }
+
+/** Whether all results of an ordered feed may be waiting for a task that is in the queue. */
+const waitsForHead = ({ order, inFlight }: Feed): boolean => order?.released === 0 && inFlight === 0;
 
 /**
  * Returns how many tasks could be handed out. Tasks that were put back have kept their room, unless they may have used
