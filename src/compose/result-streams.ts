@@ -1,3 +1,4 @@
+import type { Subscriber } from 'rxjs';
 import { captureContext } from '#platform';
 import type { Outcome } from '../contract/outcome.js';
 import type { SolveOptions } from '../contract/pool-options.js';
@@ -54,21 +55,31 @@ export function streams<T, R>(pool: CrewLimits): Streams<T, R> {
 
 type Request = (to: Destination) => FeedRequest;
 
+class PausableConsumer {
+  readonly outlet = new Outlet();
+  private readonly subscriber: Subscriber<unknown>;
+
+  constructor(subscriber: Subscriber<unknown>) {
+    this.subscriber = subscriber;
+    this.outlet.connect(subscriber);
+  }
+
+  get closed(): boolean {
+    return this.subscriber.closed;
+  }
+
+  next(value: unknown): void {
+    this.subscriber.next(value);
+  }
+}
+
 function stream<V>(core: PoolCore, wanted: 'values' | 'outcomes', request: Request): PausableObservable<V> {
   return new PausableObservable((subscriber) => {
     const refused = core.refusal();
     if (refused) return subscriber.error(refused.error);
     const inContext = captureContext();
     let isOver = false;
-    const outlet = new Outlet();
-    outlet.connect(subscriber);
-    const consumer = {
-      get closed() {
-        return subscriber.closed;
-      },
-      next: (value: unknown) => subscriber.next(value as V),
-      outlet,
-    };
+    const consumer = new PausableConsumer(subscriber as Subscriber<unknown>);
     const handle = core.feed(
       request({
         wanted,

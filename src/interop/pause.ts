@@ -12,8 +12,8 @@ import type { Stage } from '../contract/source.js';
 const INLET = Symbol.for('rearguard.inlet');
 /** On a subscriber: the inlet behind it learns who feeds it. */
 const WATCHED = Symbol.for('rearguard.watched');
-/** On the global object, only during an emission: the outlet that emits. */
-const EMITTING = Symbol.for('rearguard.emitting');
+/** On the global object, only while an inlet is full: what the copies of the package share. */
+const SHARED = Symbol.for('rearguard.pauses');
 
 /** A subscriber of RxJS, with the internals that link it to its neighbours. */
 interface Link {
@@ -25,28 +25,39 @@ interface Link {
   [WATCHED]?: true;
 }
 
+interface Shared {
+  fullInlets: number;
+  emitting: Pausable | undefined;
+}
+
+const shared = (): Shared | undefined => (globalThis as { [SHARED]?: Shared })[SHARED];
+
+function countFullInlets(change: number): void {
+  const state = shared() ?? { fullInlets: 0, emitting: undefined };
+  state.fullInlets += change;
+  if (state.fullInlets > 0) Reflect.set(globalThis, SHARED, state);
+  else Reflect.deleteProperty(globalThis, SHARED);
+}
+
+/** Only during a call of `emitAs`. */
+let emitting: Pausable | undefined;
+
 /** Returns the outlet whose emission has led to this call, if there is one. */
-export const emittingOutlet = (): Pausable | undefined => (globalThis as { [EMITTING]?: Pausable })[EMITTING];
+export const emittingOutlet = (): Pausable | undefined => shared()?.emitting ?? emitting;
 
 /** Runs `work` as an emission of this outlet, or of none. */
-function emitAs(outlet: Pausable | undefined, work: () => void): void {
-  const outer = emittingOutlet();
-  if (outer === outlet) return work();
-  setEmitting(outlet);
+function emitAs(outlet: Pausable | undefined, work: () => void, state: Shared | undefined): void {
+  const outer = emitting;
+  const outerOfAll = state?.emitting;
+  emitting = outlet;
+  if (state) state.emitting = outlet;
   try {
     work();
   } finally {
-    setEmitting(outer);
+    emitting = outer;
+    if (state) state.emitting = outerOfAll;
   }
 }
-
-function setEmitting(outlet: Pausable | undefined): void {
-  if (outlet) Reflect.set(globalThis, EMITTING, outlet);
-  else Reflect.deleteProperty(globalThis, EMITTING);
-}
-
-/** While no inlet is full, no pipe pays for a relay. */
-let fullInlets = 0;
 
 /** Only during a call of `readFor`. */
 let reading: Pausable | undefined;
@@ -108,15 +119,17 @@ export class Outlet implements Pausable {
 
   /** Runs `emit`, which emits any number of values. It must look at `isPaused` before each, and call `emitted` after each. */
   batch(emit: () => void): void {
-    if (this.afterwards) return emitAs(this, emit);
-    if (fullInlets > 0 && this.loose.length > 0) {
+    const state = shared();
+    if (this.afterwards) return emitAs(this, emit, state);
+    // While no inlet is full, no pipe pays for a relay.
+    if (state && this.loose.length > 0) {
       for (const last of this.loose) last[INLET] ??= relay(last);
       this.setEnds(this.ends, []);
     }
     const afterwards: (() => void)[] = [];
     this.afterwards = afterwards;
     try {
-      emitAs(this, emit);
+      emitAs(this, emit, state);
     } finally {
       this.afterwards = undefined;
       for (const work of afterwards) work();
@@ -198,13 +211,13 @@ export class Inlet implements Pauser {
   connect(subscriber: object, subscribe: () => void): void {
     this.subscriber = subscriber as Link;
     this.subscriber[INLET] = this;
-    emitAs(undefined, subscribe);
+    emitAs(undefined, subscribe, shared());
   }
 
   /** Called for each value that arrives at or above the high mark. */
   fill(): void {
     const count = ++this.excess;
-    if (count === 1) fullInlets++;
+    if (count === 1) countFullInlets(1);
     // That takes time for each open subscription. So it is repeated only if values keep coming.
     if (count >= this.watchAt && this.subscriber) {
       this.watchAt = 2 * count;
@@ -218,7 +231,7 @@ export class Inlet implements Pauser {
     if (!this.isFull) return;
     this.excess = 0;
     this.watchAt = Math.min(this.watchAt, 256);
-    fullInlets--;
+    countFullInlets(-1);
     // Each gets to emit a value, even if the first fills the inlet again.
     const outlets = [...this.paused];
     this.paused.clear();
@@ -261,12 +274,12 @@ function relay(last: Link): Inlet {
   const { next } = last;
   outlet.onResume = () => inlet.release();
   last.next = (value) => {
-    const emitting = emittingOutlet();
-    if (emitting) {
-      const { via } = emitting;
-      emitting.via = outlet;
+    const origin = emittingOutlet();
+    if (origin) {
+      const { via } = origin;
+      origin.via = outlet;
       next.call(last, value);
-      emitting.via = via;
+      origin.via = via;
     } else outlet.batch(() => next.call(last, value));
     if (outlet.isPaused) inlet.fill();
   };

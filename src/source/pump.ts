@@ -1,15 +1,18 @@
 import type { Observer } from 'rxjs';
 import { ArrayQueue } from '../collections/array-queue.js';
-import type { OpenSource, Source, SourceSink, Stage } from '../contract/source.js';
+import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../contract/source.js';
 import type { Outlet } from '../interop/pause.js';
 import type { InContext } from '../results/result-sink.js';
 import { rxjsClock } from '../runtime/clocks.js';
-import { eventLoopOf } from '../runtime/event-loop.js';
+import { eventLoop, eventLoopOf } from '../runtime/event-loop.js';
 import { TimeSlice } from '../runtime/time-slice.js';
 import { OverflowBuffer } from './overflow-buffer.js';
 
 /** Number of values that a source is asked for at once if each request costs a query or a message. */
 const PAGE = 256;
+
+/** The pump has time slices of its own, so an iterator need not read the clock for each value. */
+const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yieldToLoop(resume) };
 
 /** Emits the values of a source while an outlet is not paused. It takes a value only when it can emit it. */
 export class Pump<T> implements SourceSink<T>, Stage {
@@ -42,7 +45,7 @@ export class Pump<T> implements SourceSink<T>, Stage {
 
   /** Opens the source. Nothing is requested or emitted before `start`, which may come first, but an error is passed on. */
   open(open: OpenSource<T>): void {
-    this.source = open(this, { stage: this });
+    this.source = open(this, { stage: this, eventLoop: UNTIMED });
     if (this.phase === 'closed') this.source.close();
     else if (this.phase === 'started') this.run();
   }
