@@ -64,7 +64,7 @@ describe('results that wait are bounded by their bytes', () => {
 
   it.each([false, true])('if tasks were taken back from the workers; ordered: %s', async (ordered) => {
     let made = 0;
-    const worker = inlineWorker((n: number) => (n < 2000 ? 0 : wait(5).then(() => `${++made}${RESULT}`)));
+    const worker = inlineWorker<number, unknown>((n) => (n < 2000 ? 0 : wait(5).then(() => `${++made}${RESULT}`)));
     const end = stuck<unknown>();
     const large = filter((result) => result !== 0);
     const run = collect(
