@@ -18,6 +18,7 @@ const SHARED = Symbol.for('rearguard.pauses');
 /** A subscriber of RxJS, with the internals that link it to its neighbours. */
 interface Link {
   next(value: unknown): void;
+  readonly closed?: boolean;
   add?(teardown: () => void): void;
   readonly destination?: Link | null;
   readonly _finalizers?: unknown;
@@ -281,7 +282,7 @@ function relay(last: Link): Inlet {
       next.call(last, value);
       origin.via = via;
     } else outlet.batch(() => next.call(last, value));
-    if (outlet.isPaused) inlet.fill();
+    if (outlet.isPaused && !last.closed) inlet.fill();
   };
   last.add?.(() => inlet.release());
   return inlet;

@@ -194,8 +194,17 @@ describe('a pause reaches a pool', () => {
     ));
 
   it('and leaves nothing on the global object', async () => {
-    await expectBounded((tasks, slow) => pullFrom(tasks).pipe(rx.share(), mapAsync(slow)));
-    expect(Reflect.ownKeys(globalThis).map(String)).not.toContainEqual(expect.stringContaining('rearguard'));
+    // Other tests in this process may have left a stage full.
+    const shared = () => structuredClone(Reflect.get(globalThis, Symbol.for('rearguard.pauses')));
+    const before = shared();
+    const end = stuck<number>();
+    const values$ = pullFrom(ALL).pipe(rx.observeOn(rx.asyncScheduler), rx.share());
+    const run = collect(values$.pipe(mapAsync(end.pass)));
+    await settle();
+    expect(shared()).not.toEqual(before);
+    end.release();
+    await settle();
+    expect([run.ending, shared()]).toEqual(['complete', before]);
   });
 });
 
