@@ -113,11 +113,12 @@ export function copyPlan(state: PlanState): PlanState {
 function copyOrder(
   state: PlanState,
   { id, pulled, enqueued }: Feed,
-  { head, inFlight }: ResultOrder,
+  { head, inFlight, released }: ResultOrder,
   copyTask: (task: Task) => Task,
 ): ResultOrder {
   const copy = newResultOrder();
   copy.head = head;
+  copy.released = released;
   const open = new Set(tasksOf(state).flatMap(({ feed, seq }) => (feed === id ? [seq] : [])));
   for (let seq = head; seq < pulled + enqueued; seq++) if (!open.has(seq)) copy.settledAhead.add(seq);
   for (const [seq, task] of inFlight) copy.inFlight.set(seq, copyTask(task));

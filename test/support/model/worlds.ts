@@ -208,13 +208,13 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
   [
     'the only worker is replaced, twice, and lost',
     world([feed([task('a'), b])], { workers: 1, recycles: 2, losses: 1, batch: 2 }),
-    20_000,
+    19_000,
   ],
   ['a worker is lost while it is replaced', world([feed([task('a'), b])], { recycles: 1, losses: 1 }), 17_000],
   [
     'a worker retires with a task that does not give up',
     world([feed([deaf, b], limited)], { recycles: 1, workers: 1, batch: 2 }),
-    1100,
+    1000,
   ],
   ['workers come as tasks do, and leave', world([feed([parent, b])], { workers: 2, atFirst: 1, leaves: 2 }), 840],
   ['nobody is there at first', world([feed([parent, b])], { atFirst: 0, leaves: 1, losses: 1 }), 8100],

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { Observable, Subject } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Overflow } from '../../../src/contract/source.js';
 import { OverflowError } from '../../../src/errors/error-classes.js';
 import { fromDemand, openDemand } from '../../../src/source/from-demand.js';
@@ -95,6 +95,9 @@ describe('an Observable', () => {
 
 describe('fromDemand', () => {
   it('is asked for exactly the credits there are, whenever and from wherever they come', () => {
+    // Small demand waits for a moment while much is unanswered.
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
     fc.assert(
       fc.property(
         fc.array(
@@ -140,6 +143,7 @@ describe('fromDemand', () => {
             expect(told).toBeLessThanOrEqual(run.requested);
           }
           listen();
+          vi.runAllTimers();
           expect(told).toBe(run.requested);
           produce(told);
           listen();
