@@ -198,8 +198,8 @@ describe('a pause reaches a pool', () => {
     const shared = () => structuredClone(Reflect.get(globalThis, Symbol.for('rearguard.pauses')));
     const before = shared();
     const end = stuck<number>();
-    const values$ = pullFrom(ALL).pipe(rx.observeOn(rx.asyncScheduler), rx.share());
-    const run = collect(values$.pipe(mapAsync(end.pass)));
+    const values$ = rx.concat(pullFrom(ALL), rx.NEVER).pipe(rx.observeOn(rx.asyncScheduler), rx.share());
+    const run = collect(values$.pipe(mapAsync(end.pass), rx.take(COUNT)));
     await settle();
     expect(shared()).not.toEqual(before);
     end.release();
