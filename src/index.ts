@@ -5,6 +5,7 @@
  * @group Reference
  */
 
+export type { CloseOptions } from './api/close-options.js';
 export { type DrainOnSignalsOptions, drainOnSignals } from './api/drain-on-signals.js';
 export { type MapAsyncContext, type MapAsyncOptions, mapAsync } from './api/map-async.js';
 export type { NamedPool, NamedSolveOptions } from './api/named-pool.js';

@@ -1,8 +1,8 @@
 import { distinctUntilChanged, first, map, type Observable } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
-import { OptionError, PoolClosedError } from '../errors/error-classes.js';
+import { OptionError } from '../errors/error-classes.js';
 import { checkAll, milliseconds, need, or, type Rules } from '../options/option-rules.js';
-import type { EarlyEnd } from '../pool/incomplete-stream-error.js';
+import { type EarlyEnd, withCause } from '../pool/incomplete-stream-error.js';
 import type { SharedMissionRun } from '../pool/share-run-among-subscribers.js';
 import { fairClock } from '../runtime/clocks.js';
 import type { Drainable, DrainOn } from '../runtime/node/drain-on-signal.js';
@@ -109,8 +109,7 @@ function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): 
   return {
     isOn$,
     drain(signal) {
-      const why = `${signal} ended the pool`;
-      const cause = new PoolClosedError(`${why} before this task was begun`);
+      const { why, cause } = withCause({ why: `${signal} ended the pool` });
       expectUnhandledUntilStopped(cause);
       if (waiting === 'cancel') giveUp({ why, cause });
       else close({ why, cause });

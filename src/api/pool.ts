@@ -14,13 +14,14 @@ import type { Quorum } from '../contract/quorum.js';
 import type { Scheduler } from '../contract/scheduler.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import { checkAll, milliseconds, or, type Rules, whole } from '../options/option-rules.js';
-import { CLOSED } from '../pool/incomplete-stream-error.js';
+import { CLOSED, withCause } from '../pool/incomplete-stream-error.js';
 import { takesTasks } from '../pool/pool-phase.js';
 import type { Ending, PoolCore } from '../pool/pool-types.js';
 import { retryAfter } from '../pool/retry-policy.js';
 import { statusStream } from '../pool/status/status-stream.js';
 import { inOwnContext } from '../pool/subscriber-context.js';
 import { callsByName } from './calls-by-name.js';
+import { type CloseOptions, cancelsWaiting } from './close-options.js';
 
 /**
  * Options of one task.
@@ -452,20 +453,27 @@ export class Pool<T, R> implements AsyncDisposable {
   /**
    * Takes no new tasks, finishes those that were accepted, then stops all workers after their `teardown`.
    *
-   * Open streams pull no more tasks. The results of the tasks that they have pulled are delivered. Then a stream whose
+   * Open streams ask for no more tasks. Those that they have asked for or accepted are finished; see `onDropped` for the
+   * ones that have not entered the queue after `stopTimeout`. Then a stream whose
    * scheduler has not finished errors with `PoolClosedError`, because its results are incomplete. A paused pool is
-   * resumed. There is no time limit for running solvers; call `terminate` to end the wait.
+   * resumed. There is no time limit for running solvers and for consumers; call `terminate` to end the wait. If nothing
+   * moves for longer than `stopTimeout`, one process warning names what it waits for.
    *
+   * @param options - what happens to tasks that have not started.
    * @returns a promise that resolves when every thread has ended. It rejects with `TeardownError` if a worker failed to
-   * tear down. Every call returns the same outcome.
+   * tear down, and with `OptionError` for a wrong option. Every call returns the same outcome.
    */
-  close(): Promise<void> {
-    return promised((done) => this.core.close(done, CLOSED));
+  close(options?: CloseOptions): Promise<void> {
+    return promised((done) => {
+      if (cancelsWaiting(options)) this.core.giveUp(withCause(CLOSED));
+      this.core.close(done, CLOSED);
+    });
   }
 
   /**
    * Cancels all tasks at once. `run` rejects and streams error with `reason`. Workers have `stopTimeout` to abort their
-   * tasks and run `teardown`, then they are ended by force.
+   * tasks and run `teardown`, then they are ended by force. Schedulers and `processResult` have the same time, so it always
+   * settles, even if they await it.
    *
    * @param reason - default: an `AbortError`.
    * @returns a promise that resolves when every thread has ended.

@@ -4,7 +4,9 @@ import type { LogLine } from '../contract/log-line.js';
 import type { Observer } from '../contract/pool-observer.js';
 import type { PoolStatus } from '../contract/pool-status.js';
 import type { Quorum } from '../contract/quorum.js';
+import { DRAIN_CALLED, withCause } from '../pool/incomplete-stream-error.js';
 import type { SharedMissionRun } from '../pool/share-run-among-subscribers.js';
+import { type CloseOptions, cancelsWaiting } from './close-options.js';
 
 /**
  * The Observable of results that `workerPool` returns, with the status and the controls of its run.
@@ -62,8 +64,9 @@ export class WorkerPool<R> extends PausableObservable<R> {
   }
 
   /**
-   * Stops pulling tasks from the scheduler, finishes and delivers those that were pulled, then completes. It does not
-   * error, because you asked for the early end. A paused run is resumed. Does nothing if no run is active.
+   * Stops pulling tasks from the scheduler, finishes and delivers those that were asked for or accepted, then completes.
+   * It does not error, because you asked for the early end, unless `waiting: 'cancel'` leaves it incomplete. Tasks that have
+   * not entered the queue after `stopTimeout` go to `onDropped`. A paused run is resumed. Does nothing if no run is active.
    *
    * ```marbles
    * drain(): what was taken is finished
@@ -75,8 +78,9 @@ export class WorkerPool<R> extends PausableObservable<R> {
    * pool$      --------BA----(CD)----(E|)
    * ```
    */
-  drain(): void {
-    this.shared.drain();
+  drain(options?: CloseOptions): void {
+    if (cancelsWaiting(options)) this.shared.giveUp(withCause(DRAIN_CALLED));
+    else this.shared.drain();
   }
 
   /**

@@ -61,7 +61,7 @@ export function streamFrom<T, R>(
 ): (to: Destination) => FeedRequest {
   const { resultCapacity, maxAttempts, timeout, retry, rerun, transferTask, signal, ordered, key, priority, total } =
     options;
-  const { perKey, affinity, onProgress } = options;
+  const { perKey, affinity, onProgress, onDropped } = options;
   const timeoutOf = typeof timeout === 'function' ? timeout : undefined;
   // With a journal, the id is the name of a task in the file.
   const id = options.journal ? undefined : options.id;
@@ -92,6 +92,12 @@ export function streamFrom<T, R>(
       // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
       rerun: consumer.wanted === 'outcomes' || id ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),
+      dropped:
+        onDropped &&
+        ((tasks) =>
+          inContext(() => {
+            for (const task of tasks) onDropped(task as T);
+          })),
       signal,
       isMission,
       sink(events) {

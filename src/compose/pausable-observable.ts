@@ -56,5 +56,5 @@ const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
       source.close();
       ended(undefined);
     };
-    return { drain: close, cancel: close, abandon: close, released: undefined };
+    return { drain: close, cancel: close, abandon: close };
   });

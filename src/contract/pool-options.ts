@@ -224,7 +224,7 @@ export interface PoolOptions<T = unknown> {
   readonly startTimeout?: number | undefined;
   /**
    * Milliseconds that a worker may take to abort its tasks and run `teardown` once it was told to stop, above 0. After
-   * that it is terminated. The error of a failed task waits as long for `processResult` of earlier results. Default 5,000.
+   * that it is terminated. A stream that ends early waits as long for its scheduler and for `processResult`. Default 5,000.
    */
   readonly stopTimeout?: number | undefined;
   /**
@@ -472,6 +472,13 @@ export interface SolveOptions<T, R, P = R> {
    * reports are dropped.
    */
   onProgress?(value: unknown, task: T): void;
+  /**
+   * Receives each task that was taken from the scheduler but never entered the queue, so that you can put it back: those
+   * that `overflow` drops, and those that are left when the stream ends early. `PoolStatus.dropped` counts them. It may be
+   * called after the end, if a read of the scheduler takes that long. What it throws errors the stream, or becomes a
+   * warning once that has ended. Default: a drain that leaves such tasks warns.
+   */
+  onDropped?(task: T): void;
   /**
    * A label, such as `gpu`. In a pool over many machines, the tasks and their child tasks run only on hosts that have it
    * among their `labels`. While there is none, they wait, and hold up no other tasks. A pool on one machine ignores it.

@@ -78,8 +78,8 @@ export interface PoolStatus {
   /** Number of attempts that failed or lost their worker, and that were or will be followed by another attempt. */
   readonly retried: number;
   /**
-   * Number of values that the `overflow` policy dropped because push schedulers sent too many. They do not count as
-   * pulled.
+   * Number of tasks that were taken from a scheduler but never entered the queue: the `overflow` policy dropped them, or
+   * their stream ended early. They do not count as pulled. `onDropped` receives them.
    */
   readonly dropped: number;
   /** Number of workers that stopped unexpectedly or were terminated because of a task. */

@@ -29,6 +29,9 @@ export type TaskSource<T> =
 
 /**
  * Where tasks come from: a stream of tasks, or a function that makes a new stream for every run. `from` is the number of
- * the first task that is wanted: always 0, unless the run goes on with a `journal`.
+ * the first task that is wanted: always 0, unless the run goes on with a `journal`. `signal` is aborted when the run stops
+ * before the end of the stream; pass it to what the stream waits for.
+ *
+ * A parameter with a default value, and all after it, get no argument. Only `from` does, in a run that can resume.
  */
-export type Scheduler<T> = TaskSource<T> | ((from: number) => TaskSource<T>);
+export type Scheduler<T> = TaskSource<T> | ((from: number, signal: AbortSignal) => TaskSource<T>);

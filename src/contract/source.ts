@@ -46,6 +46,11 @@ export interface Source {
   /** Takes back the credits that are not in use, and returns how many. Absent if the scheduler has been told of them. */
   readonly revokeCredits?: (() => number) | undefined;
   /**
+   * Takes nothing new from the scheduler. Returns true if tasks that were asked for or accepted are still to come: they are
+   * delivered for credits, and then the end. Otherwise the source must be closed.
+   */
+  drain?(): boolean;
+  /**
    * Releases the scheduler: its `return()` or teardown runs exactly once. Idempotent. If the scheduler itself calls
    * this, tasks that were already pulled reach the sink before this returns. Nothing reaches the sink afterwards.
    */
@@ -54,14 +59,14 @@ export interface Source {
   readonly isPushed?: boolean | undefined;
   /** Each request costs a query, so the source should be asked seldom, and for many tasks. */
   readonly isPaged?: boolean | undefined;
-  /** Number of values that a push source has dropped because of its overflow policy. */
+  /** Number of values that were taken from the scheduler and are never delivered. */
   readonly dropped: number;
   /**
    * Whether the scheduler has nothing left although it has not reported its end yet. Consumes no task. Absent if this
    * cannot be known. The source may produce nothing after this call.
    */
   isSpent?(): boolean;
-  /** Resolves when the release begun by `close` is complete; `undefined` if it was complete at once. Never rejects. */
+  /** Resolves when the release begun by `close` is complete, or after `stopTimeout`; `undefined` if it was complete at once. Never rejects. */
   readonly released?: Promise<void> | undefined;
   /**
    * Reports the state of a scheduler in a thread of its own: at once, then after every change. The last state is
@@ -88,6 +93,12 @@ export interface Stage {
   readonly takesBatches?: boolean;
   /** Ends the stage at once with an error. */
   cancel(reason: unknown): void;
+  /** Aborted when the stage stops reading before the end of its source. */
+  readonly stopSignal?: AbortSignal;
+  /** Receives values that were taken from the scheduler and are never delivered. */
+  drop?(values: readonly unknown[]): void;
+  /** The scheduler threw while it was released. Returns false if nobody can be told. */
+  releaseFailed?(error: unknown): boolean;
 }
 
 /** What a pool tells the schedulers that it opens: time limits in ms, how tasks are cloned, and its clock. */
@@ -105,7 +116,7 @@ export interface SourceStartOptions {
 
 /**
  * Starts a scheduler. It must not pull its first value before `request` is called. Push sources subscribe at once, so
- * that they miss no hot values. `from` is what a scheduler function is called with. Default 0.
+ * that they miss no hot values. `from` is what a scheduler function is called with, if the run can resume.
  */
 export type OpenSource<T> = (sink: SourceSink<T>, patience?: Partial<SourceStartOptions>, from?: number) => Source;
 

@@ -66,3 +66,6 @@ export function reasonOf({ reason }: AbortSignal): unknown {
 export function abortedBy(signal: AbortSignal | undefined): { readonly error: unknown } | undefined {
   return signal?.aborted ? { error: reasonOf(signal) } : undefined;
 }
+
+/** Whether this is what the functions of the platform throw when their signal is aborted. */
+export const isAbortError = (thrown: unknown): boolean => Object(thrown).name === 'AbortError';

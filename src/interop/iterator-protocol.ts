@@ -29,3 +29,7 @@ export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
     `an iterable must return an iterator, with a next method: it returned ${describeValue(returned)}`,
   );
 }
+
+/** Whether `return()` is known to end a pending `next()`. Node marks the iterators of `events.on` and `readline`. */
+export const endsReads = (iterator: object): boolean =>
+  'returnEndsReads' in iterator || Symbol.for('nodejs.watermarkData') in iterator;

@@ -42,6 +42,7 @@ export type CheckedSolveOptions<T, R> = Checked<
   | 'id'
   | 'on'
   | 'onProgress'
+  | 'onDropped'
 > & {
   /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
   readonly growsWithSlots?: boolean | undefined;
@@ -134,6 +135,7 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   id: or(callable()),
   on: or(label),
   onProgress: or(callable()),
+  onDropped: or(callable()),
 });
 
 /** Options of one task, with their defaults. */

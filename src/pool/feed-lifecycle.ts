@@ -1,12 +1,14 @@
 import type { Subscription } from 'rxjs';
+import { warn } from '#platform';
 import type { MemberState } from '../contract/quorum.js';
 import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../contract/source.js';
 import type { FeedId, Task } from '../contract/task.js';
 import type { QueueKind, TaskQueue } from '../contract/task-queue.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { asSourceError } from '../errors/as-source-error.js';
+import { describeThrown } from '../errors/describe-thrown.js';
 import type { StreamCounts } from '../errors/error-classes.js';
-import { abortedBy, onAbort } from '../interop/abort-listeners.js';
+import { abortedBy, isAbortError, onAbort } from '../interop/abort-listeners.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
 import type { MemberHandle } from '../quorum/quorum-members.js';
 import type { ResultSink, SinkEvents } from '../results/result-sink.js';
@@ -54,6 +56,18 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   private cancelReason: Ending;
   /** Set while the error of the stream waits for the results that came before it. */
   private deadline: Subscription | undefined;
+  /** Set while a drain waits for tasks that the scheduler was asked for. */
+  private drainTimer: Subscription | undefined;
+  /** Set while a cancelled stream waits for `processResult`. */
+  private cancelTimer: Subscription | undefined;
+  private stopper: AbortController | undefined;
+  /** The source has ended, or takes nothing new. */
+  private isStopping = false;
+  private hasSourceEnded = false;
+  /** The user has ended the stream early, and it finishes its tasks. */
+  private isDrained = false;
+  private isReleasing = false;
+  private isAbandoned = false;
   private sourceFailure: Ending;
   private earlyEnd: EarlyEnd | undefined;
   private isAtEnd = false;
@@ -94,8 +108,18 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     return true;
   }
 
-  get released(): Promise<void> | undefined {
-    return this.source?.released;
+  get stopSignal(): AbortSignal {
+    this.stopper ??= new AbortController();
+    return this.stopper.signal;
+  }
+
+  /** What the stream waits for, apart from its tasks. */
+  get awaited(): string | undefined {
+    if (this.isDelivered || this.drainTimer) return `the scheduler of stream ${this.id}`;
+    const feed = this.pool.dispatcher.state.feeds.get(this.id);
+    return feed?.unconsumed === 0
+      ? undefined
+      : `the consumer or processResult of stream ${this.id} to take its results`;
   }
 
   /** Opens the scheduler and starts the dispatch. */
@@ -128,10 +152,20 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
 
   drain(early?: EarlyEnd): void {
     if (this.isDelivered || this.cancelReason) return;
-    if (!early || early.isWanted || this.source?.isSpent?.()) this.isAtEnd = true;
     if (early && !early.isWanted) this.earlyEnd = early;
-    this.reportSchedulerDone();
-    this.pool.dispatcher.apply({ type: 'feed-drained', feed: this.id });
+    if (!early || early.isWanted) this.isAtEnd = true;
+    if (this.drainTimer) return;
+    const { pool, source, isStopping } = this;
+    this.isStopping = true;
+    this.isDrained ||= early !== undefined;
+    if (!isStopping) {
+      const hasMore = source?.drain?.();
+      // The source may have ended in that call.
+      if (hasMore && !this.hasSourceEnded)
+        this.drainTimer = pool.after(pool.patience.stopTimeout, () => this.closeSource());
+    }
+    if (this.drainTimer) this.stopper?.abort();
+    else this.closeSource();
   }
 
   cancel(reason: unknown): void {
@@ -139,11 +173,17 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     this.cancelReason = { error: reason };
     // Close the source now: commands that are planned but not carried out yet must not pull more tasks.
     (this.source ?? this.openingSource)?.close();
+    this.endDrainWait();
+    if (!this.hasSourceEnded) this.stopper?.abort();
     this.request.outlet?.fail();
     if (this.opened) this.cancelTasks(reason);
+    // A call of `processResult` may never return, or may itself wait for this.
+    if (!this.isDelivered && !this.deadline && !this.isAbandoned)
+      this.cancelTimer = this.pool.after(this.pool.patience.stopTimeout, () => this.mute());
   }
 
   abandon(reason: unknown): void {
+    this.isAbandoned = true;
     this.mute();
     this.cancel(reason);
   }
@@ -179,10 +219,39 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     this.isDelivered = true;
     this.stopListening?.();
     this.deadline?.unsubscribe();
+    this.cancelTimer?.unsubscribe();
+    const released = this.source?.released;
+    this.isReleasing = released !== undefined;
     // Report the ending first: it decides whether the pool ends as stopped or failed. A mission waits for all members
-    // anyway.
-    if (this.request.isMission) this.reportEnding();
-    this.finishIfGone();
+    // anyway. Without an error so far, the release of the scheduler may still bring one.
+    const isKnown = !released || this.cancelReason !== undefined;
+    if (this.request.isMission && isKnown) this.reportEnding();
+    if (!released) return this.finishIfGone();
+    void released.then(() => {
+      this.isReleasing = false;
+      if (this.request.isMission && !isKnown) this.reportEnding();
+      this.finishIfGone();
+    });
+  }
+
+  drop(values: readonly unknown[]): void {
+    if (this.earlyEnd) this.givenUp = (this.givenUp ?? []).concat(values);
+    try {
+      this.request.dropped?.(values);
+    } catch (error) {
+      if (this.isDelivered || this.cancelReason) warn(`onDropped threw ${describeThrown(error)}`);
+      else this.failed(error);
+    }
+    if (this.request.dropped || !this.isDrained || this.cancelReason || (this.earlyEnd && !this.hasEnded)) return;
+    warn(`a drain has left ${values.length} tasks of the scheduler unsolved. To get them, give the option onDropped`);
+  }
+
+  /** As in `for await`, an earlier error hides this one. */
+  releaseFailed(error: unknown): boolean {
+    if (isAbortError(error)) return true;
+    if (this.hasEnded || this.isAbandoned) return false;
+    this.sourceFailure ??= { error: asSourceError(error) };
+    return true;
   }
 
   /** Records cancelled tasks for the error of a stream that was ended early. */
@@ -209,7 +278,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   }
 
   sourceFailed(error: unknown): void {
-    this.sourceFailure = { error: asSourceError(error) };
+    // That is how a scheduler obeys its signal.
+    if (!this.isStopping || !isAbortError(error)) this.sourceFailure = { error: asSourceError(error) };
     this.sourceEnded();
   }
 
@@ -219,6 +289,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
       return;
     }
     if (this.cancelReason) return;
+    this.hasSourceEnded = true;
+    if (this.isStopping) return this.closeSource();
+    this.isStopping = true;
     this.isAtEnd = true;
     this.reportSchedulerDone();
     this.pool.dispatcher.apply({ type: 'source-ended', feed: this.id });
@@ -248,6 +321,21 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
       },
       new OutcomeRelay(this, source, request, sink),
     );
+  }
+
+  /** Ends a drain of the source. A loop may be waiting for the end, so all tasks that are left get room for their results. */
+  private closeSource(): void {
+    this.endDrainWait();
+    if (this.source?.isSpent?.()) this.isAtEnd = true;
+    this.reportSchedulerDone();
+    const makesRoom = this.isDrained && this.request.reader !== undefined;
+    this.pool.dispatcher.apply({ type: 'feed-drained', feed: this.id, makesRoom });
+    if (!this.hasSourceEnded) this.stopper?.abort();
+  }
+
+  private endDrainWait(): void {
+    this.drainTimer?.unsubscribe();
+    this.drainTimer = undefined;
   }
 
   /** Lets nothing more reach the consumer. */
@@ -284,7 +372,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   }
 
   private finishIfGone(): void {
-    if (!this.isDelivered || this.isSchedulerAlive) return;
+    if (!this.isDelivered || this.isSchedulerAlive || this.isReleasing) return;
     if (!this.request.isMission) this.reportEnding();
     this.hasEnded = true;
     this.ended(this);

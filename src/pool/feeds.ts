@@ -33,6 +33,11 @@ export class Feeds {
     return droppedBefore;
   }
 
+  /** What the streams wait for, apart from their tasks. */
+  get awaited(): string[] {
+    return [...this.open.values()].flatMap(({ awaited }) => awaited ?? []);
+  }
+
   /** Number of tasks that was announced for a stream by its `total` option. */
   total(id: FeedId): number | undefined {
     return this.totals.get(id);

@@ -14,6 +14,12 @@ export const CLOSED: EarlyEnd = { why: 'the pool was closed' };
 
 export const DRAIN_CALLED: EarlyEnd = { why: 'drain() was called', isWanted: true };
 
+/** The same request, with the error for tasks that are given up. */
+export const withCause = ({ why }: Pick<EarlyEnd, 'why'>): Required<Pick<EarlyEnd, 'why' | 'cause'>> => ({
+  why,
+  cause: new PoolClosedError(`${why} before this task was begun`),
+});
+
 /** How far a stream has come, and what is missing from it. */
 export interface Shortfall {
   readonly counts: StreamCounts;

@@ -23,6 +23,7 @@ import type { Ending, FeedHandle, FeedRequest, PoolCore, WindowIntake } from './
 import { ReuseWatch } from './reused-task-warning.js';
 import { FIFO, RUN_FEED, RunCalls } from './run-calls.js';
 import { Shutdown, type ShutdownConfig } from './shutdown.js';
+import { StallWatch, stallWarning } from './stall-warning.js';
 import { StatusMetrics } from './status/status-metrics.js';
 import { countsBySolver, statusOf } from './status/status-totals.js';
 import { WorkerEvents, type WorkerEventsPool, type WorkerStages } from './worker-events.js';
@@ -89,8 +90,11 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   private cancelReason: Ending;
   /** Set once an early end was requested: what the streams report about it. */
   private early: EarlyEnd | undefined;
+  private stallWatch: StallWatch | undefined;
+  private readonly config: CoreConfig;
 
   constructor(config: CoreConfig, assemble: (events: StageEvents) => PoolStages) {
+    this.config = config;
     this.metrics = new StatusMetrics(config.now, config.concurrency);
     this.cloneRules = { checkClones: config.patience.checkClones, remote: config.remote };
     this.stages = assemble(this);
@@ -133,6 +137,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
         abandoned: dispatcher.hasAbandoned,
       }),
       over: (teardownError) => {
+        this.stallWatch?.stop();
         this.phase = nextPhase(this.phase, teardownError ? 'fail' : 'stop');
         this.reportPhase();
         this.changed$.next();
@@ -245,6 +250,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   close(done: (ending: Ending) => void, early?: EarlyEnd): void {
     this.early ??= early;
+    if (early) this.watchForStall();
     this.beginShutdown();
     this.shutdown.await(done);
     // Resume last: user code that is told of the end may still pause the pool, until `await` was called.
@@ -253,6 +259,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   giveUp(early: EarlyEnd): void {
     this.early = early;
+    this.watchForStall();
     this.beginShutdown();
     // If the shutdown had begun before, `beginShutdown` has not drained the feeds with this reason.
     this.feeds.drain(early);
@@ -303,12 +310,20 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
    * shutdown.
    */
   changed(): void {
+    this.stallWatch?.progressed();
     this.stages.crew.keepProcessAlive?.(this.feeds.size > 0 || this.calls.pending > 0 || this.shutdown.hasBegun);
     this.reportPhase();
     this.shutdown.update();
     this.callLimit.update(!takesTasks(this.phase));
     this.reportIdle();
     if (this.changed$.observed) this.changed$.next();
+  }
+
+  private watchForStall(): void {
+    if (this.stallWatch || this.shutdown.isOver || this.cancelReason) return;
+    this.stallWatch = new StallWatch(this.config, (ms) => {
+      if (!this.cancelReason) this.stages.warn(stallWarning(ms, this.status(), this.feeds.awaited));
+    });
   }
 
   private reportIdle(): void {

@@ -56,6 +56,8 @@ export interface FeedRequest {
    * there is none. May throw.
    */
   retryAfter(task: Task, thrown: unknown): number | undefined;
+  /** The option `onDropped`. May throw. */
+  readonly dropped?: ((tasks: readonly unknown[]) => void) | undefined;
   readonly signal: AbortSignal | undefined;
   /** The pool exists only for this feed: it shuts down once the scheduler has finished. */
   readonly isMission: boolean;
@@ -105,8 +107,6 @@ export interface FeedHandle {
   cancel(reason: unknown): void;
   /** Like `cancel`, for a consumer that has left: nothing more is delivered to it. */
   abandon(reason: unknown): void;
-  /** See `Source.released`. */
-  readonly released: Promise<void> | undefined;
 }
 
 /** A pool as the rest of the library sees it. */

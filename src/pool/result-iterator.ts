@@ -25,6 +25,8 @@ interface PendingNext<R> {
  * settled: the calls are answered in order.
  */
 export class ResultIterator<R> implements AsyncIterableIterator<R> {
+  /** See `endsReads`. */
+  readonly returnEndsReads = true;
   private readonly beginStream: BeginIteration;
   private readonly inContext: InContext | undefined;
   private buffer: ResultBuffer | undefined;
@@ -94,7 +96,6 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
     this.handle?.abandon(reason);
     this.settlePending();
     if (!this.isOver) await new Promise<void>((resolve) => this.onOver.push(resolve));
-    await this.handle?.released;
   }
 
   /** Cancels all unsettled tasks. `next()` rejects with the reason after the results that came before. */

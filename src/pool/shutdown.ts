@@ -29,6 +29,10 @@ export class Shutdown {
     return this.accounts$ !== undefined;
   }
 
+  get isOver(): boolean {
+    return this.isComplete;
+  }
+
   /** Whether a caller waits for the end. */
   get isAwaited(): boolean {
     return this.waiting.length > 0;

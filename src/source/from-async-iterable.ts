@@ -1,6 +1,9 @@
-import type { OpenSource, Source, SourceSink, Stage } from '../contract/source.js';
-import { iteratorFrom, readStep } from '../interop/iterator-protocol.js';
+import type { Subscription } from 'rxjs';
+import { warn } from '#platform';
+import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../contract/source.js';
+import { endsReads, iteratorFrom, readStep } from '../interop/iterator-protocol.js';
 import { readFor } from '../interop/pause.js';
+import { rxjsClock } from '../runtime/clocks.js';
 import { failedSource } from './failed-source.js';
 import { readOnce } from './refuse-second-read.js';
 import { reportUnhandled } from './report-unhandled.js';
@@ -10,15 +13,18 @@ import { reportUnhandled } from './report-unhandled.js';
  *
  * **Backpressure**: at most one `next()` is pending, and none without a credit.
  *
- * **Cancellation**: `close()` calls `return()` once, even while a `next()` is pending, unless the iterator has already
- * finished or failed. The result of that `next()` is ignored, even if it is an error, because an aborted read ends with
- * one. An error of `return()` is reported as unhandled.
+ * **Cancellation**: as in `for await`, `return()` is called once no `next()` is pending, unless the iterator has finished
+ * or failed. A drain still delivers the value of that `next()`; after `close()` it counts as dropped, and its error is
+ * ignored. The wait for both ends after `stopTimeout`, with a warning.
+ *
+ * @param isStream - its `return()` ends a pending `next()`, and no value is lost by that
  */
-export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> {
-  return (sink, { stage } = {}) => {
+export function fromAsyncIterable<T>(iterable: AsyncIterable<T>, isStream = false): OpenSource<T> {
+  return (sink, patience = {}) => {
     try {
       const iterator = iteratorFrom(iterable[Symbol.asyncIterator]());
-      return readOnce(iterator, () => new AsyncIteratorSource(iterator, sink, stage));
+      const canInterrupt = isStream || endsReads(iterator);
+      return readOnce(iterator, () => new AsyncIteratorSource(iterator, sink, patience, canInterrupt));
     } catch (error) {
       return failedSource(sink, error);
     }
@@ -26,19 +32,30 @@ export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> 
 }
 
 class AsyncIteratorSource<T> implements Source {
-  readonly dropped = 0;
+  dropped = 0;
   released: Promise<void> | undefined;
   private readonly iterator: AsyncIterator<T>;
   private readonly sink: SourceSink<T>;
   private readonly stage: Stage | undefined;
-  private open = true;
+  private readonly stopTimeout: number;
+  private readonly canInterrupt: boolean;
+  /** `draining`: the value that is being read is the last. */
+  private phase: 'open' | 'draining' | 'closed' = 'open';
   private pending = false;
   private credits = 0;
+  private endWait: (() => void) | undefined;
 
-  constructor(iterator: AsyncIterator<T>, sink: SourceSink<T>, stage: Stage | undefined) {
-    this.stage = stage;
+  constructor(
+    iterator: AsyncIterator<T>,
+    sink: SourceSink<T>,
+    patience: Partial<SourceStartOptions>,
+    canInterrupt: boolean,
+  ) {
     this.iterator = iterator;
     this.sink = sink;
+    this.stage = patience.stage;
+    this.stopTimeout = patience.stopTimeout ?? 5_000;
+    this.canInterrupt = canInterrupt;
   }
 
   request(count: number): void {
@@ -52,18 +69,47 @@ class AsyncIteratorSource<T> implements Source {
     return unused;
   }
 
+  drain(): boolean {
+    if (this.phase !== 'open' || !this.pending || this.canInterrupt) return false;
+    this.phase = 'draining';
+    this.beginWait();
+    return true;
+  }
+
   close(): void {
-    if (!this.open) return;
-    this.open = false;
-    this.released = this.release().catch(reportUnhandled);
+    if (this.phase === 'closed') return;
+    this.phase = 'closed';
+    this.beginWait();
+    if (!this.pending || this.canInterrupt) void this.release();
+  }
+
+  private beginWait(): void {
+    this.released ??= new Promise((resolve) => {
+      const timer: Subscription = rxjsClock.schedule(() => this.giveUpWaiting(), this.stopTimeout);
+      this.endWait = () => {
+        timer.unsubscribe();
+        resolve();
+      };
+    });
+  }
+
+  private giveUpWaiting(): void {
+    const what = this.pending ? 'answered its last read' : 'finished its return() or finally';
+    warn(
+      `a scheduler has not ${what} ${this.stopTimeout} ms (stopTimeout) after it was told to stop, and is not waited for any longer. ` +
+        'Write it as (from, signal) => …, and pass the signal to what it waits for',
+    );
+    this.endWait?.();
+    // Some iterators end a read only by that. A generator queues it behind the read.
+    if (this.pending && !this.canInterrupt) void this.release();
   }
 
   private pull(): void {
-    if (!this.open || this.pending || this.credits === 0) return;
+    if (this.phase !== 'open' || this.pending || this.credits === 0) return;
     this.pending = true;
     this.step().then(
       (step) => this.onStep(step),
-      (error) => this.onError(error),
+      (error) => this.finish(() => this.sink.fail(error)),
     );
   }
 
@@ -73,26 +119,38 @@ class AsyncIteratorSource<T> implements Source {
   }
 
   private async release(): Promise<void> {
-    await this.iterator.return?.();
+    try {
+      await this.iterator.return?.();
+    } catch (error) {
+      if (this.stage?.releaseFailed?.(error) !== true) reportUnhandled(error);
+    }
+    this.endWait?.();
   }
 
   private onStep(step: IteratorResult<T>): void {
+    if (step.done) return this.finish(() => this.sink.end());
     this.pending = false;
-    if (!this.open) return;
-    if (step.done) {
-      this.open = false;
-      this.sink.end();
+    if (this.phase === 'closed') {
+      this.dropped++;
+      this.stage?.drop?.([step.value]);
+      if (!this.canInterrupt) void this.release();
       return;
     }
+    const isLast = this.phase === 'draining';
     this.credits -= 1;
     this.sink.handovers?.handed(step.value);
     this.sink.next([step.value]);
-    this.pull();
+    if (!isLast) return this.pull();
+    this.close();
+    this.sink.end();
   }
 
-  private onError(error: unknown): void {
-    if (!this.open) return;
-    this.open = false;
-    this.sink.fail(error);
+  /** The iterator has finished or failed, so it needs no `return()`. */
+  private finish(tell: () => void): void {
+    const { phase } = this;
+    this.pending = false;
+    this.phase = 'closed';
+    if (phase !== 'closed' || !this.canInterrupt) this.endWait?.();
+    if (phase !== 'closed') tell();
   }
 }

@@ -1,4 +1,4 @@
-import { Observable, Subject, type Subscription, tap } from 'rxjs';
+import { Observable, Subject, type Subscription, takeWhile, tap } from 'rxjs';
 import type { DemandScheduler } from '../contract/scheduler.js';
 import type { OpenSource, Overflow } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
@@ -24,7 +24,8 @@ import { isAnyObservable, toObservable } from './to-rxjs-observable.js';
  * subject to the `overflow` option. Demand is kept while `demand$` has no subscriber. A new subscriber also gets the
  * demand that the previous one did not answer, so a `retry` starts with everything that is still missing.
  *
- * **Cancellation** When the run stops, the Observable is unsubscribed once, then `demand$` completes.
+ * **Cancellation** When the run stops, the Observable is unsubscribed once, then `demand$` completes. A drain completes
+ * `demand$` first, and finishes the tasks that were asked for and come within `stopTimeout`.
  *
  * **Errors** If `project` throws, returns something other than an Observable, or its Observable errors, the run ends
  * with a `SourceError`, after the tasks that were sent before are finished. Its `cause` is the original error.
@@ -53,6 +54,7 @@ export function openDemand<T>(
       demand = created;
       return toObservable(checked(project(created.demand$))).pipe(
         tap({ next: () => created.answered(), finalize: () => created.complete() }),
+        takeWhile(() => !created.isDrained, true),
       );
     });
     return {
@@ -60,6 +62,10 @@ export function openDemand<T>(
       request(count) {
         gate.request(count);
         demand?.emitMissing();
+      },
+      drain() {
+        demand?.drain();
+        return demand && !demand.isDrained && !gate.isClosed ? true : gate.drain();
       },
       close() {
         gate.close();
@@ -92,6 +98,7 @@ class Demand {
   private unanswered = 0;
   private isEmitting = false;
   private timer: Subscription | undefined;
+  private isDraining = false;
 
   constructor(gate: Pick<OverflowBuffer<unknown>, 'missing'>) {
     this.gate = gate;
@@ -115,12 +122,23 @@ class Demand {
       return;
     }
     this.isEmitting = true;
-    while (this.gate.missing > this.unanswered) {
+    while (this.gate.missing > this.unanswered && !this.isDraining) {
       const increment = this.gate.missing - this.unanswered;
       this.unanswered += increment;
       this.increments$.next(increment);
     }
     this.isEmitting = false;
+  }
+
+  /** Whether nothing more is asked for, and all that was has come. */
+  get isDrained(): boolean {
+    return this.isDraining && this.unanswered === 0;
+  }
+
+  /** Asks for no more. The Observable usually completes once it has answered what it was asked for. */
+  drain(): void {
+    this.isDraining = true;
+    if (this.unanswered > 0) this.complete();
   }
 
   /** A value came, requested or not. */

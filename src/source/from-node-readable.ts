@@ -6,9 +6,14 @@ import { readOnce } from './refuse-second-read.js';
 /** The part of a `Readable` that is used, from `node:stream` or the npm package `readable-stream`. */
 export interface NodeReadable<T> extends AsyncIterable<T> {
   readonly destroyed?: boolean;
+  readonly readableObjectMode?: boolean;
   readonly _readableState?: { readonly ended: boolean; readonly length?: number };
-  on(event: 'error' | 'close', listener: () => void): unknown;
-  removeListener(event: 'error' | 'close', listener: () => void): unknown;
+  readonly readableEnded?: boolean;
+  readonly errored?: unknown;
+  on(event: string, listener: (value: never) => void): unknown;
+  removeListener(event: string, listener: (value: never) => void): unknown;
+  pause(): unknown;
+  resume(): unknown;
   destroy(): unknown;
 }
 
@@ -20,9 +25,12 @@ export interface NodeReadable<T> extends AsyncIterable<T> {
  * answer `destroy()` with one.
  */
 export function fromNodeReadable<T>(stream: NodeReadable<T>): OpenSource<T> {
-  return fromAsyncIterable({
-    [Symbol.asyncIterator]: () => readOnce(stream, () => readableIterator(stream)),
-  });
+  return fromAsyncIterable(
+    {
+      [Symbol.asyncIterator]: () => readOnce(stream, () => readableIterator(stream)),
+    },
+    true,
+  );
 }
 
 const ignoreError = (): void => undefined;
@@ -30,7 +38,7 @@ const ignoreError = (): void => undefined;
 function readableIterator<T>(stream: NodeReadable<T>): AsyncIterator<T> {
   // Node's iterator handles errors only after its first next(). Until then, an error would end the process.
   stream.on('error', ignoreError);
-  const iterator = stream[Symbol.asyncIterator]();
+  const iterator = stream.readableObjectMode === false ? chunksOf(stream) : stream[Symbol.asyncIterator]();
   const removeListeners = (): void => {
     stream.removeListener('error', ignoreError);
     stream.removeListener('close', removeListeners);
@@ -56,6 +64,47 @@ function readableIterator<T>(stream: NodeReadable<T>): AsyncIterator<T> {
       return { done: true, value: undefined };
     },
   };
+}
+
+/** Reads a stream of bytes or text by its `data` events, because `read()` joins all chunks that wait in its buffer. */
+async function* chunksOf<T>(stream: NodeReadable<T>): AsyncGenerator<T, void> {
+  const chunks: T[] = [];
+  let failure: { readonly error: unknown } | undefined = stream.errored ? { error: stream.errored } : undefined;
+  let isOver = stream.readableEnded === true || stream.destroyed === true;
+  let wake = (): void => undefined;
+  const end = (): void => {
+    isOver = true;
+    wake();
+  };
+  const listeners = Object.entries({
+    data(chunk: T) {
+      chunks.push(chunk);
+      stream.pause();
+      wake();
+    },
+    error(error: unknown) {
+      failure = { error };
+      end();
+    },
+    end,
+    close: end,
+  });
+  for (const [event, listener] of listeners) stream.on(event, listener);
+  try {
+    while (chunks.length > 0 || !isOver) {
+      if (chunks.length > 0) yield chunks.shift() as T;
+      else
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+          stream.resume();
+        });
+    }
+    if (failure) throw failure.error;
+  } finally {
+    for (const [event, listener] of listeners) stream.removeListener(event, listener);
+    // As Node's own iterator does.
+    stream.destroy();
+  }
 }
 
 // Node itself rejects, but `readable-stream` 3, still common, ends without an error. `ended` means that all data is in

@@ -9,13 +9,15 @@ type Reader<T> = ReturnType<ReadableStreamLike<T>['getReader']>;
 /**
  * Reads a web stream with one `read()` per credit. The stream is locked when it is opened and unlocked at its end.
  *
- * **Cancellation**: `close()` calls `cancel()` once, unless the stream has ended or failed. An error of `cancel()` is
- * reported as unhandled.
+ * **Cancellation**: `close()` calls `cancel()` once, unless the stream has ended or failed.
  */
 export function fromReadableStream<T>(stream: ReadableStreamLike<T>): OpenSource<T> {
-  return fromAsyncIterable({
-    [Symbol.asyncIterator]: () => readOnce(stream, () => readerIterator(readerOf(stream))),
-  });
+  return fromAsyncIterable(
+    {
+      [Symbol.asyncIterator]: () => readOnce(stream, () => readerIterator(readerOf(stream))),
+    },
+    true,
+  );
 }
 
 function readerOf<T>(stream: ReadableStreamLike<T>): Reader<T> {

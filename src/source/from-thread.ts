@@ -92,6 +92,10 @@ export function openThread<T>(
   const thread = checkThread(worker, workerProtocols);
   return (sink, patience) =>
     start
-      ? new ThreadSource(sink, (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events))
+      ? new ThreadSource(
+          sink,
+          (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events),
+          patience?.stage,
+        )
       : failedSource(sink, new SourceError('nobody can start a thread for this scheduler'));
 }

@@ -45,10 +45,10 @@ export function sourceOf<T>(scheduler: Scheduler<T>, overflow?: Overflow, start?
 }
 
 function fromFunction<T>(
-  make: (from: number) => unknown,
+  make: (...given: never[]) => unknown,
   openerOf: (given: unknown) => OpenSource<T> | undefined,
 ): OpenSource<T> {
-  return (sink, patience, from = 0) => {
+  return (sink, patience, from) => {
     let given: unknown;
     let open: OpenSource<T> | undefined;
     let isClosed = false;
@@ -58,7 +58,9 @@ function fromFunction<T>(
       },
     });
     try {
-      given = make(from);
+      // In `rows(pageSize = 100)` the parameter means something else.
+      const position = from === undefined && make.length === 0 ? [] : [from ?? 0];
+      given = Reflect.apply(make, undefined, make.length > 1 ? [...position, patience?.stage?.stopSignal] : position);
       open = openerOf(given);
     } catch (error) {
       return failedSource(sink, error);

@@ -54,6 +54,8 @@ export class OverflowBuffer<T> {
   /** Values with credits wait for the rest of the batch that an earlier stage is emitting. */
   private isCollecting = false;
   private ending: Ending | undefined;
+  /** The end is that of a drain, not that of the source. */
+  private isCut = false;
   private closed = false;
   /** No credit has come since `stallTimer` was set. */
   private isStalled = false;
@@ -71,6 +73,10 @@ export class OverflowBuffer<T> {
 
   get isPushed(): boolean {
     return !this.inlet.isConnected;
+  }
+
+  get isClosed(): boolean {
+    return this.closed;
   }
 
   /** Number of credits without a value; negative if values wait for credits. */
@@ -111,12 +117,24 @@ export class OverflowBuffer<T> {
     this.endWith({ kind: 'fail', error });
   }
 
+  drain(): boolean {
+    if (this.closed) return false;
+    if (!this.ending) this.isCut = true;
+    this.pusher.stop();
+    this.end();
+    return true;
+  }
+
+  isSpent(): boolean {
+    return this.ending !== undefined && !this.isCut && this.waiting.size === 0;
+  }
+
   close(): void {
     if (this.isCollecting) this.flush();
     if (this.closed) return;
     this.closed = true;
-    this.waiting.clear();
     this.pusher.stop();
+    this.drop(this.waiting.takeUpTo(Infinity));
     this.release();
   }
 
@@ -158,17 +176,25 @@ export class OverflowBuffer<T> {
     // One value may always wait, however large it is.
     while (-this.missing >= this.limit || this.bytes >= this.maxBytes) {
       if (strategy === 'error') {
-        this.overflow();
+        this.overflow(value);
         return false;
       }
-      this.dropped += 1;
-      if (strategy === 'drop-newest' || this.waiting.size === 0) return false;
+      if (strategy === 'drop-newest' || this.waiting.size === 0) {
+        this.drop([value]);
+        return false;
+      }
       this.sink.handovers?.forget();
       this.forgetBytes(1);
-      this.waiting.take();
+      this.drop([this.waiting.take()]);
+      if (this.closed) return false;
     }
     this.bytes += estimateBytes(value) + VALUE_BYTES;
     return true;
+  }
+
+  private drop(values: readonly T[]): void {
+    this.dropped += values.length;
+    if (values.length > 0) this.pusher.stage?.drop?.(values);
   }
 
   /** Subtracts the mean size of so many values, which have left or got credits. */
@@ -177,7 +203,7 @@ export class OverflowBuffer<T> {
     this.bytes = count < ahead ? (this.bytes * (ahead - count)) / ahead : 0;
   }
 
-  private overflow(): void {
+  private overflow(value: T): void {
     const { advice, stage } = this.pusher;
     const isCount = -this.missing >= this.limit;
     const size = this.maxBytes % MIB === 0 ? `${this.maxBytes / MIB} MiB` : `${this.maxBytes} bytes`;
@@ -187,9 +213,10 @@ export class OverflowBuffer<T> {
       `the source does not wait, and is ahead by ${ahead}: raise it, choose another overflow.strategy, or ${advice}`,
     );
     // To work through so many values first could take hours.
-    if (!isCount) this.waiting.clear();
+    const left = isCount ? [] : this.waiting.takeUpTo(Infinity);
     this.ending = { kind: 'fail', error };
     this.pusher.stop();
+    this.drop(left.concat([value]));
     if (!isCount) stage?.cancel(error);
     this.endWith(this.ending);
   }

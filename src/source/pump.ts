@@ -1,6 +1,7 @@
 import type { Observer } from 'rxjs';
 import { ArrayQueue } from '../collections/array-queue.js';
 import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../contract/source.js';
+import { isAbortError } from '../interop/abort-listeners.js';
 import type { Outlet } from '../interop/pause.js';
 import type { InContext } from '../results/result-sink.js';
 import { rxjsClock } from '../runtime/clocks.js';
@@ -23,6 +24,7 @@ export class Pump<T> implements SourceSink<T>, Stage {
   private readonly slice = new TimeSlice(this.loop);
   private readonly values = new ArrayQueue<T>();
   private source: Source | undefined;
+  private stopper: AbortController | undefined;
   private credits = 0;
   private ending: { readonly error: unknown } | 'complete' | undefined;
   private phase: 'waiting' | 'started' | 'closed' = 'waiting';
@@ -39,8 +41,17 @@ export class Pump<T> implements SourceSink<T>, Stage {
     return this.phase === 'waiting';
   }
 
+  get stopSignal(): AbortSignal {
+    this.stopper ??= new AbortController();
+    return this.stopper.signal;
+  }
+
   cancel(reason: unknown): void {
     this.observer.error(reason);
+  }
+
+  releaseFailed(error: unknown): boolean {
+    return isAbortError(error);
   }
 
   /** Opens the source. Nothing is requested or emitted before `start`, which may come first, but an error is passed on. */
@@ -63,6 +74,7 @@ export class Pump<T> implements SourceSink<T>, Stage {
     this.values.clear();
     this.cancelYield?.();
     this.source?.close();
+    if (!this.ending) this.stopper?.abort();
   }
 
   /** Emits what can be emitted now. Call it when the outlet was resumed. */

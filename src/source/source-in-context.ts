@@ -41,6 +41,14 @@ class BoundSource implements Source {
     this.inContext(() => this.source.request(count));
   }
 
+  drain(): boolean {
+    let hasMore = false;
+    this.inContext(() => {
+      hasMore = this.source.drain?.() ?? false;
+    });
+    return hasMore;
+  }
+
   close(): void {
     this.inContext(() => this.source.close());
   }

@@ -1,5 +1,5 @@
 import type { MemberState } from '../contract/quorum.js';
-import type { Source, SourceSink } from '../contract/source.js';
+import type { Source, SourceSink, Stage } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../link/scheduler-link.js';
 import { decodeError } from '../wire/decode-error.js';
@@ -15,7 +15,9 @@ import { reportUnhandled } from './report-unhandled.js';
  * reports.
  */
 export class ThreadSource<T> implements Source {
-  readonly dropped = 0;
+  dropped = 0;
+  private readonly stage: Stage | undefined;
+  private isDraining = false;
   private readonly sink: SourceSink<T>;
   private readonly thread: SchedulerThread;
   private phase: 'starting' | 'ready' | 'leaving' | 'stopped' | 'lost' = 'starting';
@@ -24,7 +26,8 @@ export class ThreadSource<T> implements Source {
   private reported: MemberState = 'starting';
   private report: ((state: MemberState) => void) | undefined;
 
-  constructor(sink: SourceSink<T>, start: (events: SchedulerThreadEvents) => SchedulerThread) {
+  constructor(sink: SourceSink<T>, start: (events: SchedulerThreadEvents) => SchedulerThread, stage?: Stage) {
+    this.stage = stage;
     this.sink = sink;
     this.thread = start({
       frame: (frame) => this.receive(frame),
@@ -39,7 +42,16 @@ export class ThreadSource<T> implements Source {
     this.reportChange();
   }
 
+  /** The thread sends what it has taken before it reports its release. */
+  drain(): boolean {
+    const hasMore = this.phase === 'ready' && this.owed > 0;
+    if (hasMore) this.close();
+    this.isDraining = hasMore;
+    return hasMore;
+  }
+
   close(): void {
+    this.isDraining = false;
     if (!this.isOpen) return;
     this.phase = 'leaving';
     this.thread.close();
@@ -64,13 +76,25 @@ export class ThreadSource<T> implements Source {
   private receive(frame: SchedulerUpFrame): void {
     // The sink is closed by now, so an error of the release is reported as unhandled, as for any other scheduler.
     if (frame.type === 'released' && frame.error) reportUnhandled(decodeError(frame.error));
-    if (!this.isOpen) return;
+    if (!this.isOpen) return frame.type === 'tasks' ? this.receiveLate(frame.values as T[]) : this.endDrain();
     if (frame.type === 'ready') this.phase = 'ready';
     else if (frame.type === 'tasks') {
       this.owed -= frame.values.length;
       this.sink.next(frame.values as T[]);
     } else return this.ended(frame.error);
     this.reportChange();
+  }
+
+  private receiveLate(tasks: T[]): void {
+    if (this.isDraining) return this.sink.next(tasks);
+    this.dropped += tasks.length;
+    this.stage?.drop?.(tasks);
+  }
+
+  private endDrain(): void {
+    if (!this.isDraining) return;
+    this.isDraining = false;
+    this.sink.end();
   }
 
   private ended(error: EncodedError | undefined): void {
@@ -81,6 +105,7 @@ export class ThreadSource<T> implements Source {
   }
 
   private gone(reason: string, cause: unknown): void {
+    this.endDrain();
     const isLost = this.isOpen;
     this.phase = isLost ? 'lost' : 'stopped';
     if (isLost) this.sink.fail(new SourceError(`the thread of the scheduler ${reason}`, { cause }));

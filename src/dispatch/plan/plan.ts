@@ -130,7 +130,7 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
     case 'source-ended':
       return endSource(state, event.feed);
     case 'feed-drained':
-      return drainFeed(state, event.feed, commands);
+      return drainFeed(state, event, commands);
     case 'feed-cancelled':
       return cancelFeed(state, event, commands);
     case 'tasks-cancelled':

@@ -1,4 +1,4 @@
-import { readStep, stepOf } from '../../interop/iterator-protocol.js';
+import { endsReads, readStep, stepOf } from '../../interop/iterator-protocol.js';
 import type { TimeSlice } from '../../runtime/time-slice.js';
 
 /** Receives the tasks that a puller has pulled. */
@@ -33,6 +33,8 @@ export class TaskPuller {
   private credits = 0;
   /** Whether an asynchronous `next()` is pending. */
   private pending = false;
+  /** Set if the release waits for that `next()`. It gets the step, unless that has failed. */
+  private afterRead: ((step?: IteratorResult<unknown>) => void) | undefined;
   /** Whether a turn of the event loop is scheduled. Buffered tasks are sent in it. */
   private turnScheduled = false;
   /** Whether pulling is paused until that turn. */
@@ -55,15 +57,24 @@ export class TaskPuller {
     this.pull();
   }
 
-  /** Stops pulling and closes the iterator, then calls `done`. */
+  /** Stops pulling, sends the task that is being read, and closes the iterator. Then it calls `done`. */
   release(done: (failure: { readonly thrown: unknown } | undefined) => void): void {
     const wasOpen = this.phase === 'open';
     this.phase = 'released';
     if (!wasOpen) return done(undefined);
-    this.closeIterator().then(
-      () => done(undefined),
-      (thrown) => done({ thrown }),
-    );
+    const close = (): unknown =>
+      this.closeIterator().then(
+        () => done(undefined),
+        (thrown) => done({ thrown }),
+      );
+    this.sink.flush();
+    if (!this.pending || endsReads(this.iterator)) return void close();
+    this.afterRead = (step) => {
+      if (!step || step.done) return done(undefined);
+      this.sink.task(step.value);
+      this.sink.flush();
+      close();
+    };
   }
 
   private async closeIterator(): Promise<void> {
@@ -104,12 +115,12 @@ export class TaskPuller {
     this.step().then(
       (step) => {
         this.pending = false;
-        if (this.phase !== 'open') return;
+        if (this.phase !== 'open') return this.afterRead?.(step);
         if (step.done) return this.end(undefined);
         this.take(step.value);
         this.pullAsync();
       },
-      (thrown) => this.end({ thrown }),
+      (thrown) => (this.afterRead ? this.afterRead() : this.end({ thrown })),
     );
   }
 

@@ -93,6 +93,7 @@ const SOLVE_DEFAULTS = {
   id: undefined,
   on: undefined,
   onProgress: undefined,
+  onDropped: undefined,
 };
 
 describe('defaults', () => {
@@ -179,6 +180,7 @@ describe('good options', () => {
       id: () => 'a',
       on: 'gpu',
       onProgress: () => undefined,
+      onDropped: () => undefined,
     };
     expect(solve(given)).toStrictEqual(given);
     expect(solve(given).signal).toBe(given.signal);
@@ -233,7 +235,7 @@ const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-olde
 const POOL_NAMES =
   'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([

@@ -155,6 +155,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
     ['a generator that has ended', () => numbers(1)],
     ['nothing', () => []],
     ['an Observable that has completed', () => of(first, second)],
+    ['an Observable that has completed, with values waiting', () => of(first, second, third)],
     ['a function that returns an array', () => () => [first, second]],
   ])('is at its end, whether it has said so or not: %s', async (_what, scheduler) => {
     expect((await close(scheduler())).error).toBeUndefined();
@@ -165,7 +166,6 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
     ['a set with one more', () => new Set([first, second, third])],
     ['a typed array with one more', () => view(first, second, third)],
     ['a generator that has not said so', () => numbers(2)],
-    ['an Observable that has values waiting', () => of(first, second, third)],
     ['an Observable that is silent', () => new Subject<number>()],
     ['demand that nobody answers', () => fromDemand<number>(() => NEVER)],
   ])('is not: %s', async (_what, scheduler) => {

@@ -12,7 +12,6 @@ class Stream {
   begun = 0;
   exit: ValueOutput | undefined;
   end: (ending?: Ending) => void = () => undefined;
-  released: Promise<void> | undefined;
   /** Whether the stream ends as soon as it is abandoned. */
   endsAtOnce = true;
   readonly iteration = new ResultIterator<string>((consumer, inContext, ended) => {
@@ -21,16 +20,12 @@ class Stream {
     inContext(() => {
       this.exit = pullBuffer(consumer, { consumed: (count) => (this.taken += count) }, 16);
     });
-    const stream = this;
     return {
       drain: () => undefined,
       cancel: (reason) => this.log.push(`cancel: ${reason}`),
       abandon: (reason) => {
         this.log.push(`abandon: ${(reason as Error).message ?? reason}`);
         if (this.endsAtOnce) ended({ error: reason });
-      },
-      get released() {
-        return stream.released;
       },
     };
   });
@@ -119,24 +114,17 @@ describe('an iteration', () => {
     expect(await waiting).toEqual(done);
   });
 
-  test('is left only once the stream is over and the scheduler released', async () => {
+  test('is left only once the stream is over', async () => {
     const stream = new Stream();
     stream.endsAtOnce = false;
     stream.iteration.begin();
     let left = false;
-    let release: () => void = () => undefined;
-    stream.released = new Promise((resolve) => {
-      release = resolve;
-    });
     const leaving = stream.iteration.return().then(() => {
       left = true;
     });
     await settled();
     expect(left).toBe(false);
     stream.end();
-    await settled();
-    expect(left).toBe(false);
-    release();
     await leaving;
   });
 
@@ -158,7 +146,6 @@ describe('an iteration', () => {
           log.push('abandoned');
           ended({ error: 'left' });
         },
-        released: undefined,
       };
     });
     expect(await iteration.next()).toEqual(done);

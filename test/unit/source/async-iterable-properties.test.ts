@@ -39,14 +39,15 @@ it('whatever is done from wherever: order, credits, one next() at a time, one re
       });
       let sent = 0;
       let over = false;
+      let hasEnded = false;
       for (const { kind, count } of given) {
         if (kind === 'request') run.request(count);
         if (kind === 'close') run.close();
         if (kind === 'settle') await settled();
         if (kind === 'give' && source.give(sent)) sent += 1;
-        if (kind === 'finish' && source.finish()) over = !run.closed;
-        if (kind === 'reject' && source.reject(undefined)) over = !run.closed;
-        if (over) break;
+        hasEnded = (kind === 'finish' && source.finish()) || (kind === 'reject' && source.reject(undefined));
+        over = hasEnded && !run.closed;
+        if (hasEnded) break;
       }
       await settled();
 
@@ -60,9 +61,12 @@ it('whatever is done from wherever: order, credits, one next() at a time, one re
         if (!over) expect(source.facts.asked).toBe(Math.min(run.requested, sent + 1));
       }
       run.close();
-      // A next() that has settled does not count as the end if its promise callback has not run before the close.
-      if (run.ending === undefined) expect(source.facts.returned).toBe(1);
-      else expect(source.facts.returned).toBe(0);
+      const before = source.facts.returned;
+      if (source.give(sent)) expect(before).toBe(0);
+      await settled();
+      // An iterator that has finished or failed needs no return(), even if that came after the close.
+      expect(source.facts.returned).toBe(hasEnded ? 0 : 1);
+      expect(run.delivered + run.dropped).toBe(source.facts.asked - Number(hasEnded));
     }),
     runs(400),
   );

@@ -139,18 +139,19 @@ describe('closing an async iterable', () => {
   });
 
   it.each(['a value', 'the end', 'an error'])(
-    'while a next() is pending calls return() once, and ignores %s that comes late',
+    'while a next() is pending waits for it, and calls return() only if it needs that after %s',
     async (late) => {
       const { iterable, facts, give, finish, reject } = controlled<number>();
       const run = record(fromAsyncIterable(iterable));
       run.request(5);
       run.close();
+      expect(facts.returned).toBe(0);
       if (late === 'a value') give(1);
       else if (late === 'the end') finish();
       else reject(new Error('aborted'));
       await settled();
       await reported();
-      expect(facts).toEqual({ asked: 1, returned: 1, mostPending: 1 });
+      expect(facts).toEqual({ asked: 1, returned: Number(late === 'a value'), mostPending: 1 });
       expect(unhandled).toEqual([]);
       expect(run.values).toEqual([]);
       expect(run.ending).toBeUndefined();

@@ -249,7 +249,7 @@ describe('overflow', () => {
     run.request(1);
     expect(run.values).toEqual([0, 1, 2]);
     expect(run.error).toMatchObject({ name: 'OverflowError', limit: 2 });
-    expect(run.dropped).toBe(0);
+    expect(run.dropped).toBe(1);
   });
 
   it('error: an Observable that emits while it is subscribed to is stopped in the middle', () => {

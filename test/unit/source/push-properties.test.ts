@@ -71,7 +71,7 @@ describe('an Observable', () => {
         expect(before).toEqual([...new Set(before)].sort((a, b) => a - b));
         if (policy.strategy !== 'drop-oldest' && policy.strategy !== 'drop-newest') {
           expect(before).toEqual(before.map((_, n) => n));
-          expect(run.dropped).toBe(0);
+          if (policy.strategy === 'buffer' && !run.closed) expect(run.dropped).toBe(0);
         }
         if (policy.strategy === 'buffer' && !run.closed)
           expect(run.delivered).toBe(Math.min(run.requested, facts.pushed));
@@ -82,10 +82,12 @@ describe('an Observable', () => {
           const waited = run.delivered - before.length;
           if (policy.strategy !== 'buffer') expect(waited).toBeLessThanOrEqual(policy.limit);
           const overflowed = run.ending?.kind === 'fail' && run.ending.error instanceof OverflowError;
-          expect(run.delivered + run.dropped + (overflowed ? 1 : 0)).toBe(facts.pushed);
+          expect(run.delivered + run.dropped).toBe(facts.pushed);
+          if (policy.strategy === 'error') expect(run.dropped).toBe(Number(overflowed));
           expect(run.ending?.kind).toBe(overflowed || facts.over === 'error' ? 'fail' : facts.over && 'end');
         }
         run.close();
+        expect(run.delivered + run.dropped).toBe(facts.pushed);
         expect(teardown).toHaveBeenCalledTimes(1);
       }),
       runs(2000),

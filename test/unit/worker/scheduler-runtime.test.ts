@@ -159,7 +159,7 @@ describe('a scheduler that waits', () => {
     expect(thread.ends).toEqual([]);
     cleaning.open();
     await settled();
-    expect(thread.said).toEqual(['ready', 'released']);
+    expect(thread.said).toEqual(['ready', [1], 'released']);
     expect(thread.ends).toEqual(['leave']);
   });
 
@@ -167,14 +167,14 @@ describe('a scheduler that waits', () => {
     const error = new Error('while releasing');
     const thread = new SchedulerByHand(() => ({
       [Symbol.asyncIterator]: () => ({
-        next: () => new Promise<never>(() => undefined),
+        next: async () => ({ value: 1 }),
         return: () => Promise.reject(error),
       }),
     }));
     thread.request(1);
     thread.close();
     await settled();
-    expect(thread.said).toEqual(['ready', ['released', error]]);
+    expect(thread.said).toEqual(['ready', [1], ['released', error]]);
   });
 });
 

@@ -217,8 +217,10 @@ export function addRestored(state: PlanState, event: PlanEvent & { type: 'restor
  * Stops requesting tasks. Tasks that the source has delivered may still be on their way, so the source counts as open
  * until `source-ended` arrives.
  */
-export function drainFeed(state: PlanState, id: FeedId, commands: Command[]): void {
+export function drainFeed(state: PlanState, event: PlanEvent & { type: 'feed-drained' }, commands: Command[]): void {
+  const { feed: id, makesRoom } = event;
   const feed = changeFeed(state, id);
+  if (feed && makesRoom) feed.resultCapacity += unsettled(feed);
   if (!feed?.sourceOpen || feed.draining) return;
   feed.draining = true;
   commands.push({ type: 'close-source', feed: id });

@@ -67,8 +67,8 @@ export type PlanEvent =
   | { readonly type: 'asked'; readonly feed: FeedId }
   /** No more tasks will come: the source ended, failed or was closed. */
   | { readonly type: 'source-ended'; readonly feed: FeedId }
-  /** Take no more tasks from the source. `source-ended` follows once it is closed. */
-  | { readonly type: 'feed-drained'; readonly feed: FeedId }
+  /** Take no more tasks from the source. `source-ended` follows once it is closed. With `makesRoom`, no task waits for the count of results any more. */
+  | { readonly type: 'feed-drained'; readonly feed: FeedId; readonly makesRoom?: boolean }
   | { readonly type: 'feed-cancelled'; readonly feed: FeedId; readonly reason: unknown; readonly at: number }
   /** Cancel the tasks with these indices that are cancellable, and their descendants. */
   | {

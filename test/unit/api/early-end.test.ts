@@ -1,0 +1,278 @@
+import { EventEmitter, on } from 'node:events';
+import { PassThrough, Readable } from 'node:stream';
+import {
+  fromDemand,
+  fromThread,
+  OptionError,
+  openPool,
+  PoolClosedError,
+  pullFrom,
+  type Scheduler,
+  SourceError,
+  type WorkerPoolOptions,
+  workerPool,
+} from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { exposeScheduler } from 'rearguard/worker';
+import { concatAll, concatMap, from, lastValueFrom, NEVER, Observable, range, take, toArray } from 'rxjs';
+import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
+import { latest } from '../../support/mission.js';
+import { collect, counted, fakeTimeForEach, settle } from '../../support/pipes.js';
+import { wait } from './virtual-pool.js';
+
+fakeTimeForEach();
+
+let warnings: MockInstance;
+beforeEach(() => {
+  warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  return () => warnings.mockRestore();
+});
+
+const worker = inlineWorker((n: number) => wait(10).then(() => n));
+const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
+
+function mission(scheduler: Scheduler<number>, options: Partial<WorkerPoolOptions<number, number>> = {}) {
+  const dropped: number[] = [];
+  const onDropped = (task: number) => void dropped.push(task);
+  const pool$ = workerPool<number, number>({ scheduler, worker, size: 1, queueCapacity: 8, onDropped, ...options });
+  return { pool$, dropped, run: collect(pool$) };
+}
+
+/** A queue that forgets what it hands out. An answer takes `ms`. */
+function forgetful(ms: number) {
+  const handedOut: number[] = [];
+  const pop = (count: number) => {
+    const tasks = Array.from({ length: count }, () => handedOut.push(handedOut.length) - 1);
+    return wait(ms).then(() => tasks);
+  };
+  async function* oneByOne() {
+    for (;;) yield* await pop(1);
+  }
+  const schedulers = {
+    'a generator': oneByOne,
+    fromDemand: fromDemand((demand$) => demand$.pipe(concatMap(pop), concatAll())),
+    'an Observable': new Observable<number>((out) => {
+      while (handedOut.length < 200) out.next(handedOut.push(handedOut.length) - 1);
+    }),
+    'a pipe': pullFrom(() => ({
+      [Symbol.iterator]: () => ({ next: () => ({ value: handedOut.push(handedOut.length) - 1 }) }),
+    })),
+    fromThread: fromThread(exposeScheduler(oneByOne)),
+  };
+  return { handedOut, schedulers };
+}
+
+describe('a drain', () => {
+  const KINDS = Object.keys(forgetful(0).schedulers) as (keyof ReturnType<typeof forgetful>['schedulers'])[];
+
+  it.each(KINDS)('finishes all that was taken from %s', async (kind) => {
+    const { handedOut, schedulers } = forgetful(150);
+    const { pool$, run, dropped } = mission(schedulers[kind]);
+    await vi.advanceTimersByTimeAsync(400);
+    pool$.drain();
+    await settle();
+    expect([sorted(run.values), run.ending, dropped]).toEqual([handedOut, 'complete', []]);
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  it.each(['a generator', 'an Observable'] as const)(
+    'hands over what %s gives too late, and counts it',
+    async (kind) => {
+      const { handedOut, schedulers } = forgetful(150);
+      const { pool$, run, dropped } = mission(schedulers[kind], { stopTimeout: 20 });
+      await vi.advanceTimersByTimeAsync(400);
+      pool$.drain();
+      await settle();
+      expect(dropped.length).toBeGreaterThan(0);
+      expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([handedOut, 'complete']);
+      if (kind === 'an Observable') expect(latest(pool$.status$).dropped).toBe(dropped.length);
+    },
+  );
+
+  it('warns if it leaves tasks and nobody takes them', async () => {
+    const pool$ = workerPool({ scheduler: range(0, 5000), worker, size: 1, queueCapacity: 8 });
+    pool$.subscribe();
+    pool$.drain();
+    await settle();
+    expect(warnings.mock.calls).toEqual([[expect.stringMatching(/left \d+ tasks.*onDropped/), expect.anything()]]);
+  });
+
+  it('of an open pool lists them in the error of the stream, or completes it', async () => {
+    const pool = openPool<number, number>(worker, { size: 1, queueCapacity: 8 });
+    const [short, long] = [collect(pool.solve(range(0, 50))), collect(pool.solve(range(0, 2000)))];
+    await settle(pool.close());
+    expect([short.values.length, short.ending]).toEqual([50, 'complete']);
+    expect(long.ending).toBeInstanceOf(PoolClosedError);
+    expect(long.values.length + (long.ending as PoolClosedError).givenUp.length).toBe(2000);
+  });
+});
+
+it('onDropped gets what overflow drops, and what waits when a run is aborted', async () => {
+  const aborter = new AbortController();
+  const { pool$, dropped } = mission(range(0, 30), {
+    overflow: { strategy: 'drop-oldest', limit: 20 },
+    signal: aborter.signal,
+  });
+  expect(dropped).toEqual([...counted(10)]);
+  aborter.abort();
+  await settle();
+  expect(latest(pool$.status$)).toMatchObject({ cancelled: 9, dropped: 21 });
+  expect(dropped).toHaveLength(21);
+});
+
+describe('a scheduler function', () => {
+  it('gets no argument for a parameter with a default', async () => {
+    const given: unknown[] = [];
+    const note = (...values: unknown[]) => (given.push(values) ? [] : []);
+    mission((size = 100, limit = 5) => note(size, limit));
+    mission((position, size = 100 as never) => note(position, size));
+    mission((position, signal) => note(position, signal.aborted));
+    await settle();
+    expect(given).toEqual([
+      [100, 5],
+      [0, 100],
+      [0, false],
+    ]);
+  });
+
+  async function* idle(_: number, signal: AbortSignal) {
+    yield 1;
+    await new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  }
+
+  it.each(['drain', 'terminate'] as const)('is told by its signal of %s, which then does not wait', async (ending) => {
+    const { pool$, run } = mission(idle);
+    await settle();
+    void pool$[ending]();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(run.ending).toEqual(ending === 'drain' ? 'complete' : expect.any(DOMException));
+  });
+
+  it('of pullFrom is told too', async () => {
+    collect(
+      pullFrom(idle).pipe(
+        concatMap((n) => wait(1).then(() => n)),
+        take(1),
+      ),
+    );
+    await settle();
+    expect(warnings).not.toHaveBeenCalled();
+  });
+});
+
+describe('a scheduler is closed', () => {
+  /** A cursor whose reads take `ms`. */
+  function cursor(ms: number, release: () => unknown = () => undefined) {
+    const log: string[] = [];
+    const iterator = {
+      next: () => log.push('next') && wait(ms).then(() => ({ done: !log.push('read'), value: 1 })),
+      return: async () => ({
+        done: Boolean(log.push('return') && [await release()] && log.push('returned')),
+        value: 1,
+      }),
+    };
+    return { log, scheduler: { [Symbol.asyncIterator]: () => iterator } as AsyncIterable<number> };
+  }
+
+  it('after its pending read, and before the run fails', async () => {
+    const { log, scheduler } = cursor(100, () => wait(100));
+    const failing = inlineWorker(() => JSON.parse(''));
+    workerPool({ scheduler, worker: failing, size: 1 }).subscribe({ error: () => log.push('error') });
+    await settle();
+    expect(log.join(' ')).toBe('next read next read return returned error');
+  });
+
+  it('once more if its read ends after stopTimeout', async () => {
+    const { log, scheduler } = cursor(9000);
+    const { pool$, dropped } = mission(scheduler);
+    await settle(pool$.terminate().then(() => log.push('terminated')));
+    expect(log.join(' ')).toBe('next return returned terminated read return returned');
+    expect([dropped, warnings.mock.calls.length]).toEqual([[1], 1]);
+  });
+
+  it('at once if that ends its read', async () => {
+    const emitter = new EventEmitter();
+    const schedulers = [
+      on(emitter, 'task'),
+      pullFrom(NEVER)[Symbol.asyncIterator](),
+      new PassThrough(),
+      new ReadableStream(),
+    ];
+    const runs = schedulers.map((scheduler) => mission(scheduler as AsyncIterable<number>));
+    await settle();
+    await settle(Promise.all(runs.map(({ pool$ }) => pool$.terminate())));
+    expect(emitter.listenerCount('task')).toBe(0);
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  it('and what it throws then errors a drain, but hides no other error', async () => {
+    const throwing = () => cursor(100, () => JSON.parse('')).scheduler;
+    const [drained, terminated] = [mission(throwing), mission(throwing)];
+    drained.pool$.drain();
+    await settle(terminated.pool$.terminate('enough'));
+    expect([drained.run.ending, terminated.run.ending]).toEqual([expect.any(SourceError), 'enough']);
+  });
+
+  it('without an uncaught error if one signal has ended it and the run', async () => {
+    const aborter = new AbortController();
+    const { signal } = aborter;
+    const body = new ReadableStream({
+      start: (own) => signal.addEventListener('abort', () => own.error(signal.reason)),
+    });
+    const { run } = mission(body, { signal });
+    await settle();
+    aborter.abort('enough');
+    await settle();
+    expect(run.ending).toBe('enough');
+  });
+});
+
+it.each([undefined, 'utf8' as const])(
+  'the chunks of a Node stream stay apart, with the encoding %s',
+  async (encoding) => {
+    vi.useRealTimers();
+    const stream = new Readable({ ...(encoding && { encoding }), read() {} });
+    const lines = [...counted(300)].map(String);
+    for (const line of [...lines, null]) stream.push(line);
+    expect((await lastValueFrom(pullFrom(stream).pipe(toArray()))).map(String)).toEqual(lines);
+  },
+);
+
+describe('close', () => {
+  it("with waiting: 'cancel' finishes only what runs", async () => {
+    const slow = inlineWorker((n: number) => wait(1000).then(() => n));
+    const pool = openPool<number, number>(slow, { size: 2 });
+    const calls = Promise.allSettled([...counted(9)].map((n) => pool.run(n)));
+    const { pool$, run } = mission(from(counted(9)), { worker: slow, size: 2 });
+    await vi.advanceTimersByTimeAsync(500);
+    pool$.drain({ waiting: 'cancel' });
+    await settle(pool.close({ waiting: 'cancel' }));
+    const ends = (await calls).map((end) => (end.status === 'fulfilled' ? end.value : end.reason.name));
+    expect(ends).toEqual([0, 1, ...Array(7).fill('PoolClosedError')]);
+    expect([run.values, (run.ending as PoolClosedError).givenUp.length]).toEqual([[0, 1], 7]);
+  });
+
+  it('refuses a wrong option, and stays open', async () => {
+    const pool = openPool<number, number>(worker, { size: 1 });
+    await expect(pool.close({ waiting: 'drop' as never })).rejects.toBeInstanceOf(OptionError);
+    await settle(Promise.all([pool.run(1), pool.close()]));
+  });
+
+  it('says nothing while it makes progress, and names what it waits for once it does not', async () => {
+    const pool = openPool<number, number>(worker, { size: 1 });
+    collect(pool.solve(counted(11), { processResult: (n) => (n < 10 ? wait(4000) : new Promise(() => undefined)) }));
+    void pool.close();
+    await vi.advanceTimersByTimeAsync(40_000);
+    expect(warnings).not.toHaveBeenCalled();
+    await settle();
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('processResult of stream 1'), expect.anything()]]);
+    await settle(pool.terminate());
+  });
+
+  it('settles with 1,200 workers', async () => {
+    const pool = openPool<number, number>(worker, { size: 1200 });
+    await settle();
+    await settle(pool.close());
+    expect(pool.size).toBe(0);
+  });
+});
