@@ -5,7 +5,11 @@ import { lastValueFrom, reduce } from 'rxjs';
 
 async function* lines() {
   const file = await open(fileURLToPath(import.meta.url));
-  yield* file.readLines();
+  try {
+    yield* file.readLines();
+  } finally {
+    await file.close();
+  }
 }
 
 const counts$ = workerPool<typeof import('./words.worker.js')>({

@@ -3,7 +3,6 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { openPool } from 'rearguard';
 
@@ -16,7 +15,7 @@ const pool = openPool<typeof import('./words.worker.js')>(worker, { size: 2 });
 
 await pipeline(
   createInterface({ input: createReadStream(texts) }),
-  Duplex.fromWeb(pool.transform({ ordered: true, processResult: (count) => `${count}\n` }), { objectMode: true }),
+  pool.transform({ ordered: true, processResult: (count) => `${count}\n` }),
   createWriteStream(counts),
 );
 

@@ -1,0 +1,21 @@
+import { EventEmitter, once } from 'node:events';
+import { openPool } from 'rearguard';
+
+const queue = new EventEmitter();
+
+async function* messages(_from: number, signal: AbortSignal) {
+  try {
+    yield 'the only message for now';
+    for (;;) yield String(await once(queue, 'message', { signal }));
+  } finally {
+    console.log('the queue is left');
+  }
+}
+
+const pool = openPool<typeof import('./words.worker.js')>(new URL('./words.worker.js', import.meta.url));
+
+for await (const count of pool.iterate(messages)) {
+  console.log(`${count} words`);
+  break;
+}
+await pool.close();
