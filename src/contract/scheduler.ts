@@ -7,6 +7,7 @@ export interface ReadableStreamLike<T> {
     read(): Promise<{ done: boolean; value?: T | undefined }>;
     cancel(reason?: unknown): Promise<void>;
     releaseLock(): void;
+    readonly closed?: Promise<unknown>;
   };
 }
 

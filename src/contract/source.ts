@@ -51,7 +51,7 @@ export interface Source {
    */
   drain?(): boolean;
   /**
-   * Releases the scheduler: its `return()` or teardown runs exactly once. Idempotent. If the scheduler itself calls
+   * Releases the scheduler: its `return()` or teardown runs once, and again if a read outlasts `stopTimeout`. Idempotent. If the scheduler itself calls
    * this, tasks that were already pulled reach the sink before this returns. Nothing reaches the sink afterwards.
    */
   close(): void;

@@ -32,4 +32,4 @@ export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
 
 /** Whether `return()` is known to end a pending `next()`. Node marks the iterators of `events.on` and `readline`. */
 export const endsReads = (iterator: object): boolean =>
-  'returnEndsReads' in iterator || Symbol.for('nodejs.watermarkData') in iterator;
+  Reflect.get(iterator, 'returnEndsReads') === true || Symbol.for('nodejs.watermarkData') in iterator;

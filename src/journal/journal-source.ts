@@ -144,6 +144,11 @@ export class JournalSource implements Source, SourceSink<unknown> {
     return unused;
   }
 
+  /** Tasks that are known by their number are made again by the next run. */
+  drain(): boolean {
+    return Boolean(this.run.id && this.isReady && !this.isClosed && this.inner?.drain?.());
+  }
+
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;

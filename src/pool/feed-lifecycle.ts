@@ -160,7 +160,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     this.isDrained ||= early !== undefined;
     if (!isStopping) {
       const hasMore = source?.drain?.();
-      // The source may have ended in that call.
+      // The source may have ended in that call, or cancelled the stream.
+      if (this.cancelReason) return;
       if (hasMore && !this.hasSourceEnded)
         this.drainTimer = pool.after(pool.patience.stopTimeout, () => this.closeSource());
     }
@@ -248,7 +249,6 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
 
   /** As in `for await`, an earlier error hides this one. */
   releaseFailed(error: unknown): boolean {
-    if (isAbortError(error)) return true;
     if (this.hasEnded || this.isAbandoned) return false;
     this.sourceFailure ??= { error: asSourceError(error) };
     return true;

@@ -6,7 +6,7 @@ import { readFor } from '../interop/pause.js';
 import { rxjsClock } from '../runtime/clocks.js';
 import { failedSource } from './failed-source.js';
 import { readOnce } from './refuse-second-read.js';
-import { reportUnhandled } from './report-unhandled.js';
+import { reportReleaseError } from './release-error.js';
 
 /**
  * Pulls values from an async iterable, one at a time, while there are credits.
@@ -17,7 +17,7 @@ import { reportUnhandled } from './report-unhandled.js';
  * or failed. A drain still delivers the value of that `next()`; after `close()` it counts as dropped, and its error is
  * ignored. The wait for both ends after `stopTimeout`, with a warning.
  *
- * @param isStream - its `return()` ends a pending `next()`, and no value is lost by that
+ * @param isStream - its `return()` ends a pending `next()`, and discards what the stream has buffered or is fetching
  */
 export function fromAsyncIterable<T>(iterable: AsyncIterable<T>, isStream = false): OpenSource<T> {
   return (sink, patience = {}) => {
@@ -122,7 +122,7 @@ class AsyncIteratorSource<T> implements Source {
     try {
       await this.iterator.return?.();
     } catch (error) {
-      if (this.stage?.releaseFailed?.(error) !== true) reportUnhandled(error);
+      reportReleaseError(this.stage, error);
     }
     this.endWait?.();
   }

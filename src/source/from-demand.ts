@@ -1,4 +1,4 @@
-import { Observable, Subject, type Subscription, takeWhile, tap } from 'rxjs';
+import { Observable, Subject, type Subscription, tap } from 'rxjs';
 import type { DemandScheduler } from '../contract/scheduler.js';
 import type { OpenSource, Overflow } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
@@ -54,7 +54,6 @@ export function openDemand<T>(
       demand = created;
       return toObservable(checked(project(created.demand$))).pipe(
         tap({ next: () => created.answered(), finalize: () => created.complete() }),
-        takeWhile(() => !created.isDrained, true),
       );
     });
     return {
@@ -92,7 +91,7 @@ const QUIET_MS = 10;
 /** Emits how many values are missing, and requests each of them only once. */
 class Demand {
   readonly demand$: Observable<number>;
-  private readonly gate: Pick<OverflowBuffer<unknown>, 'missing'>;
+  private readonly gate: Pick<OverflowBuffer<unknown>, 'missing' | 'drain'>;
   private readonly increments$ = new Subject<number>();
   /** Number of values that were requested and have not come yet. */
   private unanswered = 0;
@@ -100,7 +99,7 @@ class Demand {
   private timer: Subscription | undefined;
   private isDraining = false;
 
-  constructor(gate: Pick<OverflowBuffer<unknown>, 'missing'>) {
+  constructor(gate: Pick<OverflowBuffer<unknown>, 'missing' | 'drain'>) {
     this.gate = gate;
     this.demand$ = new Observable((subscriber) => {
       // The previous subscriber is gone and cannot answer its demand any more.
@@ -112,7 +111,7 @@ class Demand {
   }
 
   emitMissing(isDue = false): void {
-    if (this.isEmitting) return;
+    if (this.isEmitting || this.isDraining) return;
     this.timer?.unsubscribe();
     const { unanswered } = this;
     const wanted = this.gate.missing - unanswered;
@@ -144,6 +143,10 @@ class Demand {
   /** A value came, requested or not. */
   answered(): void {
     this.unanswered = Math.max(0, this.unanswered - 1);
+    if (!this.isDrained) return;
+    // The page may be longer than the demand.
+    this.timer?.unsubscribe();
+    this.timer = rxjsClock.schedule(() => this.gate.drain(), QUIET_MS);
   }
 
   complete(): void {

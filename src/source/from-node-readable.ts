@@ -7,11 +7,12 @@ import { readOnce } from './refuse-second-read.js';
 export interface NodeReadable<T> extends AsyncIterable<T> {
   readonly destroyed?: boolean;
   readonly readableObjectMode?: boolean;
-  readonly _readableState?: { readonly ended: boolean; readonly length?: number };
+  readonly _readableState?: { readonly ended: boolean; readonly length?: number; readonly autoDestroy?: boolean };
   readonly readableEnded?: boolean;
   readonly errored?: unknown;
   on(event: string, listener: (value: never) => void): unknown;
   removeListener(event: string, listener: (value: never) => void): unknown;
+  listenerCount(event: string): number;
   pause(): unknown;
   resume(): unknown;
   destroy(): unknown;
@@ -38,7 +39,11 @@ const ignoreError = (): void => undefined;
 function readableIterator<T>(stream: NodeReadable<T>): AsyncIterator<T> {
   // Node's iterator handles errors only after its first next(). Until then, an error would end the process.
   stream.on('error', ignoreError);
-  const iterator = stream.readableObjectMode === false ? chunksOf(stream) : stream[Symbol.asyncIterator]();
+  let isLeft = false;
+  const reading = { end: (): void => undefined };
+  // A stream with a listener for `readable` emits no `data` by itself.
+  const hasChunks = stream.readableObjectMode === false && stream.listenerCount('readable') === 0;
+  const iterator = hasChunks ? chunksOf(stream, reading) : stream[Symbol.asyncIterator]();
   const removeListeners = (): void => {
     stream.removeListener('error', ignoreError);
     stream.removeListener('close', removeListeners);
@@ -54,12 +59,14 @@ function readableIterator<T>(stream: NodeReadable<T>): AsyncIterator<T> {
         isOver = step.done === true;
         return step;
       } finally {
-        if (isOver) removeListeners();
+        if (isOver && !isLeft) removeListeners();
       }
     },
     async return() {
       // The iterator's return() is not enough: it waits for a pending next(), and does nothing before the first one.
+      isLeft = true;
       stream.destroy();
+      reading.end();
       await iterator.return?.();
       return { done: true, value: undefined };
     },
@@ -67,7 +74,7 @@ function readableIterator<T>(stream: NodeReadable<T>): AsyncIterator<T> {
 }
 
 /** Reads a stream of bytes or text by its `data` events, because `read()` joins all chunks that wait in its buffer. */
-async function* chunksOf<T>(stream: NodeReadable<T>): AsyncGenerator<T, void> {
+async function* chunksOf<T>(stream: NodeReadable<T>, reading: { end(): void }): AsyncGenerator<T, void> {
   const chunks: T[] = [];
   let failure: { readonly error: unknown } | undefined = stream.errored ? { error: stream.errored } : undefined;
   let isOver = stream.readableEnded === true || stream.destroyed === true;
@@ -76,6 +83,7 @@ async function* chunksOf<T>(stream: NodeReadable<T>): AsyncGenerator<T, void> {
     isOver = true;
     wake();
   };
+  reading.end = end;
   const listeners = Object.entries({
     data(chunk: T) {
       chunks.push(chunk);
@@ -103,7 +111,7 @@ async function* chunksOf<T>(stream: NodeReadable<T>): AsyncGenerator<T, void> {
   } finally {
     for (const [event, listener] of listeners) stream.removeListener(event, listener);
     // As Node's own iterator does.
-    stream.destroy();
+    if (stream._readableState?.autoDestroy !== false) stream.destroy();
   }
 }
 

@@ -50,6 +50,13 @@ function readerIterator<T>(reader: Reader<T>): AsyncIterator<T> {
     async return() {
       try {
         await reader.cancel();
+      } catch (error) {
+        // A stream that has failed before has nothing to cancel, and repeats its error.
+        const hadFailed = await reader.closed?.then(
+          () => false,
+          () => true,
+        );
+        if (!hadFailed) throw error;
       } finally {
         reader.releaseLock();
       }

@@ -1,6 +1,6 @@
 import type { InteropObservable, Observable } from 'rxjs';
 import type { DemandScheduler, ReadableStreamLike, Scheduler } from '../contract/scheduler.js';
-import type { OpenSource, Overflow } from '../contract/source.js';
+import type { OpenSource, Overflow, SourceStartOptions } from '../contract/source.js';
 import type { ThreadScheduler } from '../contract/thread-scheduler.js';
 import { OptionError, SourceError } from '../errors/error-classes.js';
 import { describeGiven, isPushed, kindOf, WANTED } from './detect-scheduler.js';
@@ -68,12 +68,26 @@ function fromFunction<T>(
     // The function itself ended the run. A scheduler that starts when it is opened is not opened; any other is opened,
     // so that it can be closed.
     if (isClosed && isPushed(given)) return EMPTY_SOURCE;
-    if (open !== undefined) return open(sink, patience);
+    if (open !== undefined) return open(sink, from === undefined ? patience : withoutDrops(patience));
     return failedSource(
       sink,
       new SourceError(`the scheduler function must return ${WANTED}: it returned ${describeGiven(given)}`),
     );
   };
+}
+
+/** A run that can resume makes its tasks again, so none of them is lost. */
+function withoutDrops(patience: Partial<SourceStartOptions> = {}): Partial<SourceStartOptions> {
+  const { stage: own } = patience;
+  const stage = own && {
+    get outlet() {
+      return own.outlet;
+    },
+    takesBatches: true,
+    cancel: (reason: unknown) => own.cancel(reason),
+    releaseFailed: (error: unknown) => own.releaseFailed?.(error) ?? false,
+  };
+  return { ...patience, stage };
 }
 
 function opener<T>(

@@ -1,7 +1,6 @@
 import type { Observer } from 'rxjs';
 import { ArrayQueue } from '../collections/array-queue.js';
 import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../contract/source.js';
-import { isAbortError } from '../interop/abort-listeners.js';
 import type { Outlet } from '../interop/pause.js';
 import type { InContext } from '../results/result-sink.js';
 import { rxjsClock } from '../runtime/clocks.js';
@@ -48,10 +47,6 @@ export class Pump<T> implements SourceSink<T>, Stage {
 
   cancel(reason: unknown): void {
     this.observer.error(reason);
-  }
-
-  releaseFailed(error: unknown): boolean {
-    return isAbortError(error);
   }
 
   /** Opens the source. Nothing is requested or emitted before `start`, which may come first, but an error is passed on. */

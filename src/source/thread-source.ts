@@ -5,7 +5,7 @@ import type { SchedulerThread, SchedulerThreadEvents } from '../link/scheduler-l
 import { decodeError } from '../wire/decode-error.js';
 import type { SchedulerUpFrame } from '../wire/scheduler-frames.js';
 import type { EncodedError } from '../wire/worker-frames.js';
-import { reportUnhandled } from './report-unhandled.js';
+import { reportReleaseError } from './release-error.js';
 
 /**
  * A scheduler in a thread of its own as a source: credits are sent to the thread as requests, and tasks come back in
@@ -74,8 +74,7 @@ export class ThreadSource<T> implements Source {
   }
 
   private receive(frame: SchedulerUpFrame): void {
-    // The sink is closed by now, so an error of the release is reported as unhandled, as for any other scheduler.
-    if (frame.type === 'released' && frame.error) reportUnhandled(decodeError(frame.error));
+    if (frame.type === 'released' && frame.error) reportReleaseError(this.stage, decodeError(frame.error));
     if (!this.isOpen) return frame.type === 'tasks' ? this.receiveLate(frame.values as T[]) : this.endDrain();
     if (frame.type === 'ready') this.phase = 'ready';
     else if (frame.type === 'tasks') {

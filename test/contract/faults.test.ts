@@ -144,7 +144,7 @@ describeBoth((hire) => {
     expect(failure?.error instanceof OverflowError).toBe(strategy === 'error');
     expect(results.length).toBeLessThanOrEqual(6);
     expect(results.includes(49)).toBe(strategy === 'drop-oldest');
-    expect(status.dropped).toBe(strategy === 'error' ? 0 : 50 - results.length);
+    expect(status.dropped).toBe(strategy === 'error' ? 1 : 50 - results.length);
   });
 
   it('goes on if a next handler throws', async ({ onTestFinished }) => {

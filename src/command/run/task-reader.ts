@@ -34,6 +34,7 @@ export interface ReaderEvents {
  * reading fails with a `UsageError`.
  */
 export class TaskReader implements AsyncIterableIterator<unknown> {
+  readonly returnEndsReads = true;
   private readonly files: readonly string[];
   private readonly format: TaskFormat;
   private readonly events: ReaderEvents;

@@ -33,8 +33,8 @@ export class TaskPuller {
   private credits = 0;
   /** Whether an asynchronous `next()` is pending. */
   private pending = false;
-  /** Set if the release waits for that `next()`. It gets the step, unless that has failed. */
-  private afterRead: ((step?: IteratorResult<unknown>) => void) | undefined;
+  /** Set if the release waits for that `next()`. It gets the step, or what was thrown. */
+  private afterRead: ((step: IteratorResult<unknown> | undefined, thrown?: unknown) => void) | undefined;
   /** Whether a turn of the event loop is scheduled. Buffered tasks are sent in it. */
   private turnScheduled = false;
   /** Whether pulling is paused until that turn. */
@@ -69,8 +69,8 @@ export class TaskPuller {
       );
     this.sink.flush();
     if (!this.pending || endsReads(this.iterator)) return void close();
-    this.afterRead = (step) => {
-      if (!step || step.done) return done(undefined);
+    this.afterRead = (step, thrown) => {
+      if (!step || step.done) return done(step ? undefined : { thrown });
       this.sink.task(step.value);
       this.sink.flush();
       close();
@@ -120,7 +120,7 @@ export class TaskPuller {
         this.take(step.value);
         this.pullAsync();
       },
-      (thrown) => (this.afterRead ? this.afterRead() : this.end({ thrown })),
+      (thrown) => (this.afterRead ? this.afterRead(undefined, thrown) : this.end({ thrown })),
     );
   }
 

@@ -1,4 +1,5 @@
 import { EventEmitter, on } from 'node:events';
+import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import {
   fromDemand,
@@ -12,12 +13,27 @@ import {
   type WorkerPoolOptions,
   workerPool,
 } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler } from 'rearguard/worker';
-import { concatAll, concatMap, from, lastValueFrom, NEVER, Observable, range, take, toArray } from 'rxjs';
+import {
+  concat,
+  concatAll,
+  concatMap,
+  concatWith,
+  from,
+  lastValueFrom,
+  NEVER,
+  Observable,
+  range,
+  take,
+  toArray,
+} from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
+import { folder } from '../../support/journaled.js';
 import { latest } from '../../support/mission.js';
 import { collect, counted, fakeTimeForEach, settle } from '../../support/pipes.js';
+import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
 fakeTimeForEach();
@@ -88,6 +104,38 @@ describe('a drain', () => {
       if (kind === 'an Observable') expect(latest(pool$.status$).dropped).toBe(dropped.length);
     },
   );
+
+  it('finishes a page that is longer than the demand', async () => {
+    const scheduler = fromDemand((demand$) =>
+      demand$.pipe(
+        take(1),
+        concatMap(() => wait(100).then(() => [...counted(50)])),
+        concatAll(),
+        concatWith(NEVER),
+      ),
+    );
+    const { pool$, run } = mission(scheduler);
+    pool$.drain();
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([50, 'complete']);
+  });
+
+  it('with a journal finishes what was accepted, and a resume drops nothing', async () => {
+    vi.useRealTimers();
+    const fast = inlineWorker((n: number) => n);
+    const named = mission(concat(range(0, 100), NEVER), {
+      worker: fast,
+      id: String,
+      journal: fileJournal(join(folder(), 'a')),
+    });
+    named.pool$.pipe(take(1)).subscribe(() => named.pool$.drain());
+    const journal = fileJournal(join(folder(), 'b'));
+    const numbered = () => mission((first) => range(first, 100 - first), { worker: fast, journal });
+    const stopped = numbered();
+    stopped.pool$.pipe(take(1)).subscribe(() => stopped.pool$.drain());
+    await waitUntil(() => named.run.ending && stopped.run.ending);
+    expect([named.run.values.length, named.dropped, stopped.dropped]).toEqual([100, [], []]);
+  });
 
   it('warns if it leaves tasks and nobody takes them', async () => {
     const pool$ = workerPool({ scheduler: range(0, 5000), worker, size: 1, queueCapacity: 8 });
@@ -211,6 +259,12 @@ describe('a scheduler is closed', () => {
     drained.pool$.drain();
     await settle(terminated.pool$.terminate('enough'));
     expect([drained.run.ending, terminated.run.ending]).toEqual([expect.any(SourceError), 'enough']);
+  });
+
+  it('and what it throws after unsubscribing is a warning', async () => {
+    collect(pullFrom(cursor(100, () => JSON.parse('')).scheduler).pipe(take(1)));
+    await settle();
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('SyntaxError'), expect.anything()]]);
   });
 
   it('without an uncaught error if one signal has ended it and the run', async () => {
