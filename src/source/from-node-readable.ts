@@ -3,6 +3,9 @@ import { SourceError } from '../errors/error-classes.js';
 import { fromAsyncIterable } from './from-async-iterable.js';
 import { readOnce } from './refuse-second-read.js';
 
+// biome-ignore lint/suspicious/noExplicitAny: each event has arguments of its own
+type Listener = (...values: any[]) => void;
+
 /** The part of a `Readable` that is used, from `node:stream` or the npm package `readable-stream`. */
 export interface NodeReadable<T> extends AsyncIterable<T> {
   readonly destroyed?: boolean;
@@ -10,8 +13,8 @@ export interface NodeReadable<T> extends AsyncIterable<T> {
   readonly _readableState?: { readonly ended: boolean; readonly length?: number; readonly autoDestroy?: boolean };
   readonly readableEnded?: boolean;
   readonly errored?: unknown;
-  on(event: string, listener: (value: never) => void): unknown;
-  removeListener(event: string, listener: (value: never) => void): unknown;
+  on(event: string, listener: Listener): unknown;
+  removeListener(event: string, listener: Listener): unknown;
   listenerCount(event: string): number;
   pause(): unknown;
   resume(): unknown;
