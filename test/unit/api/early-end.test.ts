@@ -173,7 +173,7 @@ describe('a scheduler function', () => {
     const given: unknown[] = [];
     const note = (...values: unknown[]) => (given.push(values) ? [] : []);
     mission((size = 100, limit = 5) => note(size, limit));
-    mission((position, size = 100 as never) => note(position, size));
+    mission((position: number, size: unknown = 100) => note(position, size));
     mission((position, signal) => note(position, signal.aborted));
     await settle();
     expect(given).toEqual([
