@@ -15,7 +15,8 @@ const pool = openPool<typeof import('./words.worker.js')>(worker, { size: 2 });
 
 await pipeline(
   createInterface({ input: createReadStream(texts) }),
-  pool.transform({ ordered: true, processResult: (count) => `${count}\n` }),
+  // Node takes a web stream here, but its types do not say so.
+  pool.transform({ ordered: true, processResult: (count) => `${count}\n` }) as unknown as NodeJS.ReadWriteStream,
   createWriteStream(counts),
 );
 

@@ -172,7 +172,7 @@ describe('a scheduler function', () => {
   it('gets no argument for a parameter with a default', async () => {
     const given: unknown[] = [];
     const note = (...values: unknown[]) => (given.push(values) ? [] : []);
-    mission((size = 100, limit = 5) => note(size, limit));
+    mission((size = 100, limit: unknown = 5) => note(size, limit));
     mission((position: number, size: unknown = 100) => note(position, size));
     mission((position, signal) => note(position, signal.aborted));
     await settle();
