@@ -23,14 +23,23 @@ type Wrap = (jobs: Generator<Job>) => Scheduler<Job>;
 
 const large = (count: number): number[] => new Array(count).fill(MIB);
 
-/** Solves tasks of these sizes on two workers. Returns the most bytes that were pulled and not done, in MiB. */
-async function mostAhead(sizes: number[], options: Options = {}, wrap: Wrap = (jobs) => jobs): Promise<number> {
+/**
+ * Solves tasks of these sizes on two workers. Returns the most bytes that were pulled and not done, in MiB.
+ * The workers get nothing before `heldUntil` MiB are ahead.
+ */
+async function mostAhead(
+  sizes: number[],
+  options: Options = {},
+  wrap: Wrap = (jobs) => jobs,
+  heldUntil = 0,
+): Promise<number> {
   let ahead = 0;
   let most = 0;
   function* jobs(): Generator<Job> {
     for (const [id, size] of sizes.entries()) {
       ahead += size;
       most = Math.max(most, ahead);
+      if (ahead === heldUntil * MIB) queueMicrotask(() => pool$.resume());
       yield { id, bytes: size === MIB ? new Uint8Array(MEMORY) : new Uint8Array(size) };
     }
   }
@@ -38,7 +47,9 @@ async function mostAhead(sizes: number[], options: Options = {}, wrap: Wrap = (j
     ahead -= bytes.length;
     return id;
   });
-  const ids = await all(workerPool<Job, number>({ size: 2, batch: 1, worker, scheduler: wrap(jobs()), ...options }));
+  const pool$ = workerPool<Job, number>({ size: 2, batch: 1, worker, scheduler: wrap(jobs()), ...options });
+  if (heldUntil > 0) pool$.pause();
+  const ids = await all(pool$);
   expect(ids.sort((a, b) => a - b)).toEqual([...sizes.keys()]);
   return most / MIB;
 }
@@ -70,8 +81,7 @@ it.each([
 });
 
 it('tasks with a priority may take 64 MiB, beside those that run', async () => {
-  // On a busy machine, the workers may solve dozens before the queue is full.
-  expect(await mostAhead(large(300), { priority: ({ id }) => id })).toBe(65);
+  expect(await mostAhead(large(100), { priority: ({ id }) => id }, undefined, 65)).toBe(65);
 });
 
 it.each([
@@ -79,7 +89,7 @@ it.each([
   [10.5 * MIB, 12],
   [Number.POSITIVE_INFINITY, 22],
 ])('with queueBytes %d, %d tasks of 1 MiB are ahead', async (queueBytes, expected) => {
-  expect(await mostAhead(large(30), { queueBytes, queueCapacity: 20 })).toBe(expected);
+  expect(await mostAhead(large(30), { queueBytes, queueCapacity: 20 }, undefined, expected)).toBe(expected);
 });
 
 it('large tasks that wait for a retry do not hold up the others', async () => {
