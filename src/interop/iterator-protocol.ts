@@ -30,6 +30,11 @@ export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
   );
 }
 
+/** An iterator whose `return()` ends a pending `next()`. A stream discards what it has buffered or is fetching then. */
+export interface InterruptibleIterator<T> extends AsyncIterator<T> {
+  readonly returnEndsReads: true;
+}
+
 /** Whether `return()` is known to end a pending `next()`. Node marks the iterators of `events.on` and `readline`. */
 export const endsReads = (iterator: object): boolean =>
   Reflect.get(iterator, 'returnEndsReads') === true || Symbol.for('nodejs.watermarkData') in iterator;

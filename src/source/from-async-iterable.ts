@@ -16,15 +16,12 @@ import { reportReleaseError } from './release-error.js';
  * **Cancellation**: as in `for await`, `return()` is called once no `next()` is pending, unless the iterator has finished
  * or failed. A drain still delivers the value of that `next()`; after `close()` it counts as dropped, and its error is
  * ignored. The wait for both ends after `stopTimeout`, with a warning.
- *
- * @param isStream - its `return()` ends a pending `next()`, and discards what the stream has buffered or is fetching
  */
-export function fromAsyncIterable<T>(iterable: AsyncIterable<T>, isStream = false): OpenSource<T> {
+export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> {
   return (sink, patience = {}) => {
     try {
       const iterator = iteratorFrom(iterable[Symbol.asyncIterator]());
-      const canInterrupt = isStream || endsReads(iterator);
-      return readOnce(iterator, () => new AsyncIteratorSource(iterator, sink, patience, canInterrupt));
+      return readOnce(iterator, () => new AsyncIteratorSource(iterator, sink, patience));
     } catch (error) {
       return failedSource(sink, error);
     }
@@ -45,17 +42,12 @@ class AsyncIteratorSource<T> implements Source {
   private credits = 0;
   private endWait: (() => void) | undefined;
 
-  constructor(
-    iterator: AsyncIterator<T>,
-    sink: SourceSink<T>,
-    patience: Partial<SourceStartOptions>,
-    canInterrupt: boolean,
-  ) {
+  constructor(iterator: AsyncIterator<T>, sink: SourceSink<T>, patience: Partial<SourceStartOptions>) {
     this.iterator = iterator;
     this.sink = sink;
     this.stage = patience.stage;
     this.stopTimeout = patience.stopTimeout ?? 5_000;
-    this.canInterrupt = canInterrupt;
+    this.canInterrupt = endsReads(iterator);
   }
 
   request(count: number): void {

@@ -1,5 +1,6 @@
 import type { OpenSource } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
+import type { InterruptibleIterator } from '../interop/iterator-protocol.js';
 import { fromAsyncIterable } from './from-async-iterable.js';
 import { readOnce } from './refuse-second-read.js';
 
@@ -29,17 +30,14 @@ export interface NodeReadable<T> extends AsyncIterable<T> {
  * answer `destroy()` with one.
  */
 export function fromNodeReadable<T>(stream: NodeReadable<T>): OpenSource<T> {
-  return fromAsyncIterable(
-    {
-      [Symbol.asyncIterator]: () => readOnce(stream, () => readableIterator(stream)),
-    },
-    true,
-  );
+  return fromAsyncIterable({
+    [Symbol.asyncIterator]: () => readOnce(stream, () => readableIterator(stream)),
+  });
 }
 
 const ignoreError = (): void => undefined;
 
-function readableIterator<T>(stream: NodeReadable<T>): AsyncIterator<T> {
+function readableIterator<T>(stream: NodeReadable<T>): InterruptibleIterator<T> {
   // Node's iterator handles errors only after its first next(). Until then, an error would end the process.
   stream.on('error', ignoreError);
   let isLeft = false;
@@ -54,6 +52,7 @@ function readableIterator<T>(stream: NodeReadable<T>): AsyncIterator<T> {
   // A destroyed stream may emit an error until it is closed.
   stream.on('close', removeListeners);
   return {
+    returnEndsReads: true,
     async next() {
       let isOver = true;
       try {

@@ -1,6 +1,7 @@
 import type { ReadableStreamLike } from '../contract/scheduler.js';
 import type { OpenSource } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
+import type { InterruptibleIterator } from '../interop/iterator-protocol.js';
 import { fromAsyncIterable } from './from-async-iterable.js';
 import { readOnce } from './refuse-second-read.js';
 
@@ -12,12 +13,9 @@ type Reader<T> = ReturnType<ReadableStreamLike<T>['getReader']>;
  * **Cancellation**: `close()` calls `cancel()` once, unless the stream has ended or failed.
  */
 export function fromReadableStream<T>(stream: ReadableStreamLike<T>): OpenSource<T> {
-  return fromAsyncIterable(
-    {
-      [Symbol.asyncIterator]: () => readOnce(stream, () => readerIterator(readerOf(stream))),
-    },
-    true,
-  );
+  return fromAsyncIterable({
+    [Symbol.asyncIterator]: () => readOnce(stream, () => readerIterator(readerOf(stream))),
+  });
 }
 
 function readerOf<T>(stream: ReadableStreamLike<T>): Reader<T> {
@@ -40,8 +38,9 @@ async function read<T>(reader: Reader<T>): Promise<IteratorResult<T>> {
   }
 }
 
-function readerIterator<T>(reader: Reader<T>): AsyncIterator<T> {
+function readerIterator<T>(reader: Reader<T>): InterruptibleIterator<T> {
   return {
+    returnEndsReads: true,
     async next() {
       const step = await read(reader);
       if (step.done) reader.releaseLock();

@@ -42,11 +42,7 @@ class BoundSource implements Source {
   }
 
   drain(): boolean {
-    let hasMore = false;
-    this.inContext(() => {
-      hasMore = this.source.drain?.() ?? false;
-    });
-    return hasMore;
+    return this.ask(() => this.source.drain?.());
   }
 
   close(): void {
@@ -54,11 +50,16 @@ class BoundSource implements Source {
   }
 
   isSpent(): boolean {
-    let isSpent = false;
+    return this.ask(() => this.source.isSpent?.());
+  }
+
+  /** Calls an optional method of the source in its context. Without the method, the answer is no. */
+  private ask(question: () => boolean | undefined): boolean {
+    let answer = false;
     this.inContext(() => {
-      isSpent = this.source.isSpent?.() ?? false;
+      answer = question() ?? false;
     });
-    return isSpent;
+    return answer;
   }
 }
 
