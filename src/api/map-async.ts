@@ -8,7 +8,7 @@ import { callable, checkAll, flag, or, whole } from '../options/option-rules.js'
 import { EMPTY_SOURCE } from '../source/failed-source.js';
 import { fromAsyncIterable } from '../source/from-async-iterable.js';
 import { fromObservable } from '../source/from-observable.js';
-import { Pump } from '../source/pump.js';
+import { PausableEmitter } from '../source/pausable-emitter.js';
 import { isAnyObservable, toObservable } from '../source/to-rxjs-observable.js';
 
 /** Options of `mapAsync`. An option that is `undefined` has its default. */
@@ -70,7 +70,7 @@ function run<T, R>(
   const inContext = captureContext();
   const outlet = new Outlet();
   /** The calls under way, in the order of their values, each with what aborts it. */
-  const calls = new Map<Pump<R>, () => void>();
+  const calls = new Map<PausableEmitter<R>, () => void>();
   let source: Source | undefined;
   let index = 0;
   let isAtEnd = false;
@@ -94,7 +94,11 @@ function run<T, R>(
       source?.request(1);
       advance();
     };
-    const call = new Pump<R>(outlet, { next: (result) => subscriber.next(result), error, complete }, inContext);
+    const call = new PausableEmitter<R>(
+      outlet,
+      { next: (result) => subscriber.next(result), error, complete },
+      inContext,
+    );
     // Node makes the signal, which is costly, only when it is read.
     const aborter = new AbortController();
     const context = {

@@ -7,7 +7,7 @@ import type { Overflow } from '../contract/source.js';
 import { Outlet } from '../interop/pause.js';
 import { checkAll } from '../options/option-rules.js';
 import { overflowRule } from '../options/solve-option-rules.js';
-import { Pump } from '../source/pump.js';
+import { PausableEmitter } from '../source/pausable-emitter.js';
 
 /** Options of `pullFrom`. */
 export interface PullFromOptions {
@@ -41,11 +41,11 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions):
   return new PausableObservable((subscriber) => {
     const inContext = captureContext();
     const outlet = new Outlet();
-    const pump = new Pump<T>(outlet, subscriber, inContext);
-    subscriber.add(() => pump.close());
+    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext);
+    subscriber.add(() => emitter.close());
     subscriber.add(outlet.connect(subscriber));
-    outlet.onResume = () => pump.run();
-    pump.open(open);
-    asapScheduler.schedule(() => pump.start());
+    outlet.onResume = () => emitter.run();
+    emitter.open(open);
+    asapScheduler.schedule(() => emitter.start());
   });
 }

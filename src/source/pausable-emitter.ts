@@ -11,11 +11,11 @@ import { OverflowBuffer } from './overflow-buffer.js';
 /** Number of values that a source is asked for at once if each request costs a query or a message. */
 const PAGE = 256;
 
-/** The pump has time slices of its own, so an iterator need not read the clock for each value. */
+/** The emitter has time slices of its own, so an iterator need not read the clock for each value. */
 const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yieldToLoop(resume) };
 
 /** Emits the values of a source while an outlet is not paused. It takes a value only when it can emit it. */
-export class Pump<T> implements SourceSink<T>, Stage {
+export class PausableEmitter<T> implements SourceSink<T>, Stage {
   readonly outlet: Outlet;
   private readonly observer: Observer<T>;
   private readonly inContext: InContext;
