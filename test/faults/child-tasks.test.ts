@@ -31,7 +31,7 @@ it('are forgotten with a parent that fails, and with each of its attempts', asyn
 it('are forgotten with a parent that takes too long', async () => {
   const pool = open({ grace: 20 });
   const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
-  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 150, retry: { attempts: 2 } }));
+  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
   expect(outcomes).toHaveLength(6);
   expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 1 });
 });

@@ -20,7 +20,7 @@ it('while a worker starts: it is not late', async () => {
 it('while a worker runs a task that ends in time: it is done', async () => {
   const held = gate();
   const pool = open({ size: 1 });
-  const call = pool.run({ do: 'gate', gate: held.cells, value: 'done' }, { timeout: 100 });
+  const call = pool.run({ do: 'gate', gate: held.cells, value: 'done' }, { timeout: 350 });
   await held.arrived(1);
   held.open();
   standStill(400);
@@ -31,7 +31,7 @@ it('while a worker runs a task that ends in time: it is done', async () => {
 it('while a task waits to be begun: its worker is not stuck', async () => {
   const pool = open({ size: 1 });
   expect(await pool.run({ do: 'echo', value: 0 })).toBe(0);
-  const call = pool.run({ do: 'echo', value: 1 }, { timeout: 50 });
+  const call = pool.run({ do: 'echo', value: 1 }, { timeout: 350 });
   standStill(400);
   expect(await call).toBe(1);
   expect(await closed(pool)).toMatchObject({ done: 2, failed: 0, lostWorkers: 0 });

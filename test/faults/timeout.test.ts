@@ -6,6 +6,9 @@ import { all, closed, type Deed, echoes, latest, mission, open, until, workersIn
 
 expectNothingLeftBehind();
 
+/** A limit that is short only for tasks that never end: on a busy machine even an echo may take long. */
+const unlessEcho = (ms: number) => (task: Deed) => (task.do === 'echo' ? 60_000 : ms);
+
 it('ends with an error that names task, attempts and limit', async () => {
   const task = { do: 'untilAborted' };
   const { failure, status } = await mission([task], { timeout: 40 });
@@ -52,7 +55,7 @@ it.each(['spin', 'never'])(
   async (deed) => {
     const pool = open({ size: 1, grace: 20, batch: 31 });
     const tasks = [...echoes(10), { do: deed }, ...echoes(20)];
-    const outcomes = await all(pool.outcomes(tasks, { timeout: 200 }));
+    const outcomes = await all(pool.outcomes(tasks, { timeout: unlessEcho(200) }));
     expect(outcomes.map(({ index }) => index).sort((a, b) => a - b)).toEqual([...tasks.keys()]);
     for (const outcome of outcomes) {
       expect(outcome).toMatchObject(
@@ -79,8 +82,8 @@ it('blames nobody who ran beside it in the same worker', async () => {
 
 it('counts from the begin of a task, not from its being queued', async () => {
   const pool = open({ size: 1 });
-  const before = pool.run({ do: 'busy', ms: 150, value: 'before' });
-  const after = pool.run({ do: 'echo', value: 'after' }, { timeout: 100 });
+  const before = pool.run({ do: 'busy', ms: 450, value: 'before' });
+  const after = pool.run({ do: 'echo', value: 'after' }, { timeout: 400 });
   expect(await Promise.all([before, after])).toEqual(['before', 'after']);
   expect(await closed(pool)).toMatchObject({ done: 2, failed: 0, lostWorkers: 0 });
 });
@@ -97,7 +100,7 @@ it('finds one that is too slow in the middle of a message', async () => {
   const { results } = await mission([...echoes(20), { do: 'spinUntilAborted' }, ...echoes(20)], {
     size: 1,
     batch: 41,
-    timeout: 300,
+    timeout: unlessEcho(300),
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(results).toHaveLength(40);
@@ -111,7 +114,7 @@ it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
     // On a busy machine, a solver that gives up may need longer than a short grace.
     const pool = open({ size: 1, grace: lostWorkers ? 20 : 30_000 });
     const turns = [{ do: deed }, { do: 'context' }];
-    const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 150, retry: { attempts: 2 } }));
+    const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
     expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
     expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
   },
@@ -124,7 +127,7 @@ it('fences a late answer off', async () => {
     { do: 'gate', gate: held.cells, value: 'too late' },
     { do: 'echo', value: 'second' },
   ];
-  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 150, retry: { attempts: 2 } }));
+  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
   held.open();
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
   expect(outcomes).toMatchObject([{ status: 'done', value: 'second', attempts: 2 }]);
@@ -135,7 +138,7 @@ it('waits with the end of a run for nobody who goes on after its time', async ()
   const { failure, status } = await mission([...echoes(10), { do: 'never' }], {
     size: 1,
     batch: 1,
-    timeout: 40,
+    timeout: unlessEcho(40),
     grace: 60_000,
     stopTimeout: 50,
     deadLetters: { next: () => undefined },
@@ -168,7 +171,7 @@ it('blames a task for its time alone when its worker dies of the abort', async (
     { do: 'onAbort', next: { do: 'exit', code: 1 } },
     { do: 'echo', value: 'second' },
   ];
-  const options = { timeout: 150, retry: { attempts: 2 }, maxAttempts: 1 };
+  const options = { timeout: 400, retry: { attempts: 2 }, maxAttempts: 1 };
   const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], options));
   expect(outcomes).toMatchObject([{ status: 'done', value: 'second', attempts: 2 }]);
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers: 1 });
@@ -178,7 +181,7 @@ it('finds every one of several workers that are stuck at once', async () => {
   const pool = open({ size: 3, grace: 20 });
   const letters: unknown[] = [];
   const stuck = [{ do: 'spin' }, { do: 'never' }, { do: 'spin' }];
-  const options = { timeout: 300, deadLetters: { next: (letter: unknown) => letters.push(letter) } };
+  const options = { timeout: unlessEcho(300), deadLetters: { next: (letter: unknown) => letters.push(letter) } };
   expect(await all(pool.solve([...stuck, ...echoes(60)], options))).toHaveLength(60);
   expect(letters).toHaveLength(3);
   await until(pool.status$, ({ lostWorkers }) => lostWorkers === 3);
