@@ -15,7 +15,7 @@ const ROOMS = {
   worker: { uses: ['collections', 'errors', 'interop', 'wire', 'runtime'], knows: [] },
   link: { uses: ['errors', 'interop', 'wire', 'runtime', 'worker'], knows: [] },
   options: { uses: ['errors', 'interop', 'wire', 'runtime'], knows: ['link'] },
-  results: { uses: ['collections', 'interop'], knows: ['options'] },
+  results: { uses: ['errors', 'collections', 'interop', 'runtime'], knows: ['options'] },
   source: { uses: ['errors', 'collections', 'interop', 'wire', 'runtime', 'options'], knows: ['link', 'results'] },
   queue: { uses: ['errors', 'collections'], knows: [] },
   dispatch: { uses: ['errors', 'collections', 'queue', 'wire'], knows: ['link', 'results'] },

@@ -32,6 +32,7 @@ export type {
 export type { DeadLetter, FailedAttempt, Outcome, OutcomeFacts } from './contract/outcome.js';
 export type {
   OpenPoolOptions,
+  PayloadOptions,
   PerKey,
   PoolOptions,
   Rate,

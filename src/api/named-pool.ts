@@ -1,7 +1,7 @@
 import type { PausableObservable } from '../compose/pausable-observable.js';
 import type { SolverResult, SolverTask, WithSolver } from '../contract/named-solvers.js';
 import type { Outcome } from '../contract/outcome.js';
-import type { SolveOptions } from '../contract/pool-options.js';
+import type { PayloadOptions, SolveOptions } from '../contract/pool-options.js';
 import type { Scheduler } from '../contract/scheduler.js';
 import type { Pool, TaskOptions } from './pool.js';
 
@@ -39,25 +39,49 @@ export interface NamedPool<S>
     scheduler: Scheduler<SolverTask<S[N]>>,
     options: NamedSolveOptions<S, N, P>,
   ): PausableObservable<NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  solve<N extends keyof S, M, P = SolverResult<S[N]>>(
+    scheduler: Scheduler<M>,
+    options: WithSolver<PayloadOptions<M, SolverTask<S[N]>, SolverResult<S[N]>, P>, N>,
+  ): PausableObservable<NoInfer<P>>;
   /** Like `Pool.outcomes`, with the solver `options.solver`. */
   outcomes<N extends keyof S>(
     scheduler: Scheduler<SolverTask<S[N]>>,
     options: NamedSolveOptions<S, N>,
   ): PausableObservable<Outcome<SolverTask<S[N]>, SolverResult<S[N]>>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  outcomes<N extends keyof S, M>(
+    scheduler: Scheduler<M>,
+    options: WithSolver<PayloadOptions<M, SolverTask<S[N]>, SolverResult<S[N]>>, N>,
+  ): PausableObservable<Outcome<M, SolverResult<S[N]>>>;
   /** Like `Pool.iterate`, with the solver `options.solver`. */
   iterate<N extends keyof S, P = SolverResult<S[N]>>(
     scheduler: Scheduler<SolverTask<S[N]>>,
     options: NamedSolveOptions<S, N, P>,
+  ): AsyncIterableIterator<NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  iterate<N extends keyof S, M, P = SolverResult<S[N]>>(
+    scheduler: Scheduler<M>,
+    options: WithSolver<PayloadOptions<M, SolverTask<S[N]>, SolverResult<S[N]>, P>, N>,
   ): AsyncIterableIterator<NoInfer<P>>;
   /** Like `Pool.map`, with the solver `options.solver`. */
   map<N extends keyof S, P = SolverResult<S[N]>>(
     scheduler: Scheduler<SolverTask<S[N]>>,
     options: NamedSolveOptions<S, N, P>,
   ): Promise<NoInfer<P>[]>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  map<N extends keyof S, M, P = SolverResult<S[N]>>(
+    scheduler: Scheduler<M>,
+    options: WithSolver<PayloadOptions<M, SolverTask<S[N]>, SolverResult<S[N]>, P>, N>,
+  ): Promise<NoInfer<P>[]>;
   /** Like `Pool.transform`, with the solver `options.solver`. */
   transform<N extends keyof S, P = SolverResult<S[N]>>(
     options: NamedSolveOptions<S, N, P>,
   ): TransformStream<SolverTask<S[N]>, NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  transform<N extends keyof S, M, P = SolverResult<S[N]>>(
+    options: WithSolver<PayloadOptions<M, SolverTask<S[N]>, SolverResult<S[N]>, P>, N>,
+  ): TransformStream<M, NoInfer<P>>;
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Streams } from '../compose/result-streams.js';
 import type { LogLine } from '../contract/log-line.js';
 import type { Outcome } from '../contract/outcome.js';
 import type { Observer } from '../contract/pool-observer.js';
-import type { Retry, SolveOptions } from '../contract/pool-options.js';
+import type { PayloadOptions, Retry, SolveOptions } from '../contract/pool-options.js';
 import type { PoolStatus } from '../contract/pool-status.js';
 import type { Quorum } from '../contract/quorum.js';
 import type { Scheduler } from '../contract/scheduler.js';
@@ -305,6 +305,9 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../docs/snippets/guides/divisors.ts}
    */
+  solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): PausableObservable<NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  solve<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): PausableObservable<NoInfer<P>>;
   solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): PausableObservable<NoInfer<P>> {
     return this.streams.values(this.core, scheduler, options);
   }
@@ -325,6 +328,9 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../docs/snippets/guides/outcomes.ts}
    */
+  outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): PausableObservable<Outcome<T, R>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  outcomes<M>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R>): PausableObservable<Outcome<M, R>>;
   outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): PausableObservable<Outcome<T, R>> {
     return this.streams.outcomes(this.core, scheduler, options);
   }
@@ -349,6 +355,9 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../docs/snippets/guides/for-await.ts}
    */
+  iterate<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): AsyncIterableIterator<NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  iterate<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): AsyncIterableIterator<NoInfer<P>>;
   iterate<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): AsyncIterableIterator<NoInfer<P>> {
     return this.streams.iteration(this.core, scheduler, options);
   }
@@ -371,6 +380,9 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../docs/snippets/guides/map.ts}
    */
+  map<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Promise<NoInfer<P>[]>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  map<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): Promise<NoInfer<P>[]>;
   async map<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Promise<NoInfer<P>[]> {
     return lastValueFrom(this.streams.inOrder(this.core, scheduler, options).pipe(toArray()));
   }
@@ -393,6 +405,9 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../docs/snippets/guides/web-streams.ts}
    */
+  transform<P = R>(options?: SolveOptions<T, R, P>): TransformStream<T, NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  transform<M, P = R>(options: PayloadOptions<M, T, R, P>): TransformStream<M, NoInfer<P>>;
   transform<P = R>(options?: SolveOptions<T, R, P>): TransformStream<T, NoInfer<P>> {
     return this.streams.transform(this.core, options);
   }

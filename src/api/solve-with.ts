@@ -1,6 +1,6 @@
 import type { Observable, OperatorFunction } from 'rxjs';
 import type { OnlyWithSolvers, SolverResult, SolversOf, SolverTask } from '../contract/named-solvers.js';
-import type { PoolOptions, SolveOptions } from '../contract/pool-options.js';
+import type { PayloadOptions, PoolOptions, SolveOptions } from '../contract/pool-options.js';
 import type {
   NamedWorker,
   OnlyWithFile,
@@ -15,11 +15,21 @@ import type { NamedPool, NamedSolveOptions } from './named-pool.js';
 import { type HasCrew, Pool } from './pool.js';
 import { workerPool } from './worker-pool.js';
 
-// This signature is first, or TypeScript would take the file and the name for the types of task and result.
 /**
- * Returns an operator that solves the tasks of an Observable. The next signature describes how.
+ * Returns an operator that solves the tasks of an Observable.
  *
- * This one is for named solvers. Write the name after the file, because TypeScript cannot infer it
+ * This signature is for `payload`: the source emits `M`, and the solver gets a part of each. All types are inferred.
+ *
+ * @typeParam _Inferred - nothing: it reserves this signature for calls without written types.
+ * @typeParam C - options of the crew: those of `PoolOptions` with a worker, none with an open pool.
+ */
+export function solveWith<_Inferred extends never, M, T, R, P = R, C = PoolOptions<T>>(
+  solver: (Pool<T, R> & HasCrew<C>) | WorkerInput<T, R>,
+  options: PayloadOptions<M, NoInfer<T>, R, P> & NoInfer<C>,
+): OperatorFunction<M, NoInfer<P>>;
+// This signature is before the general one, or TypeScript would take the file and the name for the types of task and result.
+/**
+ * As below, for named solvers. Write the name after the file, because TypeScript cannot infer it
  * there: `solveWith<typeof import('./solve.worker.js'), 'hash'>(…)`.
  *
  * @typeParam M - `typeof import('./solve.worker.js')`.

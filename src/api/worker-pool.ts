@@ -3,8 +3,17 @@ import { createPool } from '../compose/create-pool.js';
 import { streamOf } from '../compose/feed-request.js';
 import { clockOf, openLinks } from '../compose/open-workers.js';
 import type { OnlyWithSolvers, SolverResult, SolversOf, SolverTask, WithSolver } from '../contract/named-solvers.js';
-import type { WorkerPoolOptions } from '../contract/pool-options.js';
-import type { NamedWorker, OnlyWithFile, ResultOf, TaskOf, WorkerModule, WorkerOf } from '../contract/worker-input.js';
+import type { PayloadOptions, PoolOptions, WorkerPoolOptions } from '../contract/pool-options.js';
+import type { Scheduler } from '../contract/scheduler.js';
+import type {
+  NamedWorker,
+  OnlyWithFile,
+  ResultOf,
+  TaskOf,
+  WorkerInput,
+  WorkerModule,
+  WorkerOf,
+} from '../contract/worker-input.js';
 import { abortedBy } from '../interop/abort-listeners.js';
 import { checkWorkerPoolOptions } from '../options/check-options.js';
 import { SharedMissionRun } from '../pool/share-run-among-subscribers.js';
@@ -79,6 +88,15 @@ export function workerPool<
  * {@includeCode ../../docs/snippets/readme/stream.ts}
  */
 export function workerPool<T, R, P = R>(options: WorkerPoolOptions<T, R, P>): WorkerPool<NoInfer<P>>;
+/**
+ * As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. All types are inferred.
+ *
+ * @typeParam _Inferred - nothing: it reserves this signature for calls without written types.
+ */
+export function workerPool<_Inferred extends never, M, T, R, P = R>(
+  options: PoolOptions<T> &
+    PayloadOptions<M, NoInfer<T>, R, P> & { readonly scheduler: Scheduler<M>; readonly worker: WorkerInput<T, R> },
+): WorkerPool<NoInfer<P>>;
 /**
  * Solves the tasks of a scheduler, with the types of task and result taken from the worker file. Otherwise it works like
  * the other signature.

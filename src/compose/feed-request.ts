@@ -61,7 +61,9 @@ export function streamFrom<T, R>(
 ): (to: Destination) => FeedRequest {
   const { resultCapacity, maxAttempts, timeout, retry, rerun, transferTask, signal, ordered, key, priority, total } =
     options;
-  const { perKey, affinity, onProgress, onDropped } = options;
+  const { perKey, affinity, onProgress, onDropped, payload } = options;
+  // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
+  const takesOneResult = (options.onOutcome && !options.processResult) || (options.id && !options.journal);
   const timeoutOf = typeof timeout === 'function' ? timeout : undefined;
   // With a journal, the id is the name of a task in the file.
   const id = options.journal ? undefined : options.id;
@@ -78,6 +80,7 @@ export function streamFrom<T, R>(
       solver: options.solver,
       queue,
       marks: marks && ((values) => callInContext(inContext, () => marks(values as T[]))),
+      payload: payload && ((value) => callInContext(inContext, () => payload(value as T))),
       outlet: consumer.wanted === 'pulled values' ? undefined : consumer.consumer.outlet,
       reader: consumer.wanted === 'pulled values' ? consumer.consumer : undefined,
       resultCapacity,
@@ -89,8 +92,7 @@ export function streamFrom<T, R>(
       marksTimeouts: timeoutOf !== undefined,
       label: options.on,
       progress: onProgress && ((value, task) => inContext(() => onProgress(value, task as T))),
-      // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
-      rerun: consumer.wanted === 'outcomes' || id ? undefined : rerun,
+      rerun: consumer.wanted === 'outcomes' || takesOneResult ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),
       dropped:
         onDropped &&

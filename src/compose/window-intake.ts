@@ -12,10 +12,20 @@ export function windowIntake(options: CheckedWindow): WindowIntake {
     options,
     stream(request) {
       if (!by) return request;
-      const { inContext = (work) => work() } = request;
+      const { inContext = (work) => work(), payload } = request;
+      const groupOf = (value: unknown): unknown => {
+        let task = value;
+        try {
+          if (payload) task = payload(value);
+        } catch {
+          // It fails alone when it is sent.
+          return {};
+        }
+        return by(task);
+      };
       const marks = (values: readonly unknown[]): Marks[] => {
         const others = request.marks?.(values);
-        return callInContext(inContext, () => values.map((value, at) => grouped(by(value), others?.[at])));
+        return callInContext(inContext, () => values.map((value, at) => grouped(groupOf(value), others?.[at])));
       };
       return { ...request, marks };
     },

@@ -4,7 +4,7 @@ import type { LogLine } from './log-line.js';
 /** Facts about a settled task. */
 export interface OutcomeFacts<T> {
   readonly task: T;
-  /** Position in which the task was pulled from its scheduler, from 0. A child task has the index of its parent. */
+  /** Position in which the task was pulled from its scheduler, from 0. A child task has the index of its parent. -1: it was dropped before it entered the queue. */
   readonly index: number;
   /** Number of attempts that have ended. An attempt that was cancelled while in flight is not counted. */
   readonly attempts: number;

@@ -1,7 +1,7 @@
 import type { NextObserver } from 'rxjs';
 import type { WindowOptions } from './batch-solver.js';
 import type { Journal } from './journal.js';
-import type { DeadLetter } from './outcome.js';
+import type { DeadLetter, Outcome } from './outcome.js';
 import type { Scheduler } from './scheduler.js';
 import type { Overflow } from './source.js';
 import type { TransferList } from './transfer-list.js';
@@ -224,7 +224,7 @@ export interface PoolOptions<T = unknown> {
   readonly startTimeout?: number | undefined;
   /**
    * Milliseconds that a worker may take to abort its tasks and run `teardown` once it was told to stop, above 0. After
-   * that it is terminated. A stream that ends early waits as long for its scheduler and for `processResult`. Default 5,000.
+   * that it is terminated. A stream that ends early waits as long for its scheduler and for the functions that take its outcomes. Default 5,000.
    */
   readonly stopTimeout?: number | undefined;
   /**
@@ -330,8 +330,9 @@ export interface SolveOptions<T, R, P = R> {
    */
   readonly solver?: string | undefined;
   /**
-   * Receives each task that failed for good; the stream then continues without it. Default: the first failed task
-   * errors the stream.
+   * Receives each task that failed for good; the stream then continues without it. If `next` returns a promise, it
+   * is awaited like that of `processResult`. What it throws errors the stream. Default: the first failed task errors
+   * the stream, unless there is `onOutcome`.
    */
   readonly deadLetters?: NextObserver<DeadLetter<T>> | undefined;
   /**
@@ -341,9 +342,35 @@ export interface SolveOptions<T, R, P = R> {
    */
   processResult?(result: R, task: T): P | PromiseLike<P>;
   /**
-   * Maximum number of `processResult` calls that run at the same time, a whole number from 1. Calls start in the order
-   * in which the results arrive. Their return values are emitted as the calls finish, or in task order with `ordered`.
-   * Default 1.
+   * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
+   * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before
+   * the result is emitted. A failed task does not end the stream. What it throws errors the stream. The idea is the
+   * acknowledger of Broadway. Cannot be combined with `journal`. Default: none.
+   *
+   * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
+   * cancelled as well. A task may give several results only if there is `processResult`. Its `value` is then `undefined`.
+   *
+   * **Backpressure** A promise is awaited. Results that wait count against `resultCapacity`, and other outcomes against
+   * `queueCapacity`.
+   *
+   * **Cancellation** However the stream ends, even by unsubscribing, the tasks that are left are reported as `cancelled`,
+   * also those whose result was not processed. Those that never entered the queue have the `index` -1, and wait for no
+   * other call. A cancelled stream waits for these calls at most `stopTimeout`, and then makes the remaining ones at once.
+   */
+  onOutcome?(outcome: Outcome<T, R>): unknown;
+  /**
+   * Returns the part of a task that travels to the worker, such as `(message) => message.data`. The task itself stays on
+   * this thread with its methods, and all other options get it. Only `window.by` gets the payload.
+   *
+   * It may be called more than once for a task, so it must not change anything. If it throws, that task fails without a
+   * retry. A solver that enqueues child tasks errors the stream. Cannot be combined with `journal`. Default: the whole task
+   * travels.
+   */
+  payload?(task: T): unknown;
+  /**
+   * Maximum number of calls of `processResult` and `deadLetters` that run at the same time, and of `onOutcome` unless
+   * `ordered` is set: a whole number from 1. Calls start in the order in which the outcomes arrive. Results are emitted as
+   * the calls finish, or in task order with `ordered`. Default 1.
    */
   readonly processConcurrency?: number | undefined;
   /**
@@ -355,7 +382,7 @@ export interface SolveOptions<T, R, P = R> {
    *
    * - If a task has several results, all of them are emitted before those of the next task. A task that waits for its
    *   turn may be aborted and run again from its beginning, to make room for the task whose turn it is.
-   * - Failed and cancelled tasks are reported at once and do not hold up other results.
+   * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so at once.
    * - Child tasks come after the tasks that were pulled before their parent was done.
    *
    * ```marbles
@@ -541,6 +568,17 @@ export interface SolveOptions<T, R, P = R> {
    * function `(from) => …` that makes the tasks from that number on.
    */
   id?(task: T): string;
+}
+
+/**
+ * Options of a stream whose tasks are not what the solver takes, such as the messages of a broker.
+ *
+ * @typeParam M - what the scheduler gives.
+ * @typeParam T - what the solver takes.
+ */
+export interface PayloadOptions<M, T, R, P = R> extends SolveOptions<M, R, P> {
+  /** See `SolveOptions.payload`. */
+  payload(task: M): T;
 }
 
 /** Options of `workerPool`: where the tasks come from, what solves them, and how. */

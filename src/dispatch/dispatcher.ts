@@ -1,5 +1,6 @@
 import { IdMap } from '../collections/id-map.js';
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../contract/task.js';
+import { OptionError } from '../errors/error-classes.js';
 import type { Loss } from '../link/link.js';
 import { encodeError } from '../wire/encode-error.js';
 import { estimateBytes } from '../wire/estimate-bytes.js';
@@ -20,6 +21,9 @@ import { sharedWindow } from './plan/windows/window-events.js';
 import { RetryTimers } from './retry-timers.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
 import { TimeoutMonitor, type TimeoutMonitorConfig } from './timeout-monitor.js';
+
+const NO_CHILDREN =
+  'a stream with payload cannot have child tasks, because they have no message: return them, and publish them in onOutcome';
 
 export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, TaskSenderConfig {
   /** Takes back up to `count` unstarted tasks; see `Crew.revokeUnstarted`. */
@@ -53,7 +57,11 @@ export class Dispatcher {
   private readonly rules: AnswerRules = {
     retryAfter: (task, thrown) =>
       this.sender.hasRefused(task) ? undefined : this.feeds.get(task.feed)?.retryAfter(task, thrown),
-    marks: (parent, values) => this.feeds.get(parent.feed)?.marks?.(values),
+    marks: (parent, values) => {
+      const ports = this.feeds.get(parent.feed);
+      if (ports?.payload) throw new OptionError('payload', ports.payload, NO_CHILDREN);
+      return ports?.marks?.(values);
+    },
   };
 
   constructor(config: DispatcherConfig) {
@@ -83,6 +91,12 @@ export class Dispatcher {
   /** True if a worker holds a task. */
   get hasLeases(): boolean {
     return hasLeases(this.current);
+  }
+
+  /** Returns what travels to the worker. @throws what the option `payload` throws */
+  payloadOf({ feed, value }: Task): unknown {
+    const payload = this.feeds.get(feed)?.payload;
+    return payload ? payload(value) : value;
   }
 
   open(config: FeedConfig, ports: FeedPorts): void {
@@ -156,7 +170,7 @@ export class Dispatcher {
       marks = ports?.marks?.(values);
     } catch (error) {
       // Without their marks the tasks cannot be scheduled, so the feed fails.
-      return ports?.fatal(error);
+      return ports?.fatal(error, values);
     }
     const known = this.current.feeds.get(feed);
     // A source that meets a large task delivers at once, so the last task counts.

@@ -4,7 +4,7 @@ import type { ResultSink } from '../results/result-sink.js';
 import type { FeedCounters } from './plan/model/plan-state.js';
 
 /** Connects a feed to the source of its tasks and the receiver of its outcomes. */
-export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over'> {
+export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over' | 'drop' | 'giveUp'> {
   readonly source: Source;
   /** Name of the solver of its tasks, if the workers have named solvers. */
   readonly solver?: string | undefined;
@@ -18,10 +18,12 @@ export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over'> {
    * none. May throw: the feed then fails.
    */
   retryAfter(task: Task, thrown: unknown): number | undefined;
+  /** The option `payload`. May throw: the task then fails. */
+  readonly payload?: ((value: unknown) => unknown) | undefined;
   /** Receives what a running task reports. May throw: the feed then fails. */
   progress?(task: Task, value: unknown): void;
   /** Every task has its outcome, and no more can come. */
   over(counts: Readonly<FeedCounters>): void;
-  /** The feed cannot go on. */
-  fatal(error: unknown): void;
+  /** The feed cannot go on. `unqueued`: values of the source that did not become tasks for that reason. */
+  fatal(error: unknown, unqueued?: readonly unknown[]): void;
 }

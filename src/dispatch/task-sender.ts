@@ -31,6 +31,7 @@ export interface TaskSenderConfig {
 interface SendTarget {
   readonly state: Readonly<PlanState>;
   apply(event: PlanEvent): void;
+  payloadOf(task: Task): unknown;
 }
 
 /** Sends batches of tasks to workers. A task that cannot be cloned fails alone. */
@@ -54,9 +55,12 @@ export class TaskSender {
     const timeout = markLeased(tasks, now);
     if (timeout !== undefined) this.timeouts.arm(now + timeout);
     const timed = timeout !== undefined || ports?.timed || watch?.wantsTimes || false;
-    const frame = tasksFrame(first, tasks, timed, credit, watch?.carried(tasks));
+    let frame = tasksFrame(first, tasks, timed, credit, watch?.carried(tasks));
     if (ports?.solver !== undefined) frame.solver = ports.solver;
     try {
+      // A window may hold tasks of other streams.
+      if (ports?.payload || ledger.state.windows)
+        frame = { ...frame, values: tasks.map((task) => ledger.payloadOf(task)) };
       if (config.checkClones && config.isRemote) refuseCloneLoss(frame.values);
       // A task that moves something travels alone.
       config.send(worker, frame, (tasks[0] as Task).moved);
@@ -81,7 +85,7 @@ export class TaskSender {
   /** Fails a task that cannot be sent, but not before the tasks that it would have waited for. */
   private refuse(worker: WorkerId, frame: TasksFrame, task: Task, thrown: unknown): void {
     const { state } = this.ledger;
-    const cause = cloneError('task', task.value, thrown);
+    const cause = cloneError('task', frame.values[0], thrown);
     const { openLeases = [], firstOpenLease = 0 } = state.workers.get(worker) ?? {};
     const ahead = openLeases.slice(0, frame.first - firstOpenLease).filter(Boolean).length;
     if (ahead >= state.concurrency && !state.windows) {

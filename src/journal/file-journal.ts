@@ -3,6 +3,7 @@ import { OptionError } from '../errors/error-classes.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../options/option-rules.js';
 import type { KeptStream, StreamJournal } from '../results/stream-journal.js';
+import { refuseBrokerOptions } from './broker-options.js';
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
 import { DISK, type Disk, JournalFile } from './journal-file.js';
@@ -34,6 +35,11 @@ export interface FileJournalOptions {
    * emitted, so nothing is missing. A killed process loses nothing either way. Default 1,000.
    */
   readonly syncMs?: number | 'always' | undefined;
+  /**
+   * What happens when the scheduler gives the same `id` twice in one run, as `SCAN` of Redis may: `error` ends the run
+   * with a `JournalError`, and `skip` passes over the second task. Default `error`.
+   */
+  readonly repeatedIds?: 'error' | 'skip' | undefined;
   /** Name of the job. A run whose journal has another name is refused, so that two jobs do not mix. Default: no name. */
   readonly name?: string | undefined;
 }
@@ -54,6 +60,7 @@ export interface FileJournal extends Journal {
 const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
   replay: or(oneOf('none', 'results'), 'none'),
   retryFailed: or(flag, false),
+  repeatedIds: or(oneOf('error', 'skip'), 'error'),
   syncMs: or((given, option) => (given === 'always' ? given : milliseconds(given, option)), 1000),
   name: or(text, ''),
 };
@@ -69,6 +76,9 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  *
  * **Guarantees** The outcome of a task is in the file before you get its result, so the task is never executed again. Tasks
  * without an outcome are executed again. Each task has one record, whatever was killed when.
+ *
+ * **Not for a broker** A task that is done is passed over without a call, so a message that is delivered again would never
+ * be acknowledged. A stream with `payload` or `onOutcome` is refused.
  *
  * **Cancellation** Tasks that were cancelled, or given up by `drain()`, have no outcome: the next run executes them.
  *
@@ -135,6 +145,7 @@ function compact({ path, disk }: JournalSettings): Promise<void> {
 /** @throws OptionError: the tasks of the stream could not be found again, or not be written down */
 function checkStream({ scheduler, options }: KeptStream): void {
   const { id, transferTask, overflow } = options as CheckedSolveOptions<unknown, unknown>;
+  refuseBrokerOptions(options, 'a journal', 'Leave the journal out');
   if (transferTask) {
     const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';
     throw new OptionError('transferTask', transferTask, `transferTask cannot be combined with a journal: ${why}`);

@@ -26,6 +26,7 @@ export interface JournalSettings {
   readonly name: string;
   readonly replay: 'none' | 'results';
   readonly retryFailed: boolean;
+  readonly repeatedIds: 'error' | 'skip';
   readonly syncMs: number | 'always';
   readonly disk: Disk;
 }
@@ -81,6 +82,10 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   get id(): ((task: unknown) => string) | undefined {
     return this.options.id;
+  }
+
+  get skipsRepeatedIds(): boolean {
+    return this.settings.repeatedIds === 'skip';
   }
 
   get isOrdered(): boolean {

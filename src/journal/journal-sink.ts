@@ -43,7 +43,6 @@ export class JournalSink implements ResultSink {
   private readonly lines = new LineWriter();
   private readonly inner: ResultSink;
   private readonly events: SinkEvents;
-  private readonly target: ResultConsumer;
   /** The consumer takes each result at once and in order. */
   private readonly isDirect: boolean;
   /** Child tasks whose parent has no outcome yet, by the id of the parent. */
@@ -59,10 +58,10 @@ export class JournalSink implements ResultSink {
     const { options } = run;
     this.run = run;
     this.events = events;
-    this.target = target;
     const processResult = options.processResult && processReceipts(options.processResult as never);
     this.inner = make(run.taken.target(target), { ...options, processResult } as typeof options, {
       consumed: (count) => events.consumed(count),
+      waiting: (count) => events.waiting(count),
       fatal: (error) => events.fatal(error),
       failed: (error) => events.failed(error),
       drained: () => run.close(() => events.drained()),
@@ -168,9 +167,7 @@ export class JournalSink implements ResultSink {
     const { taken, names, restoredFailures } = this.run;
     const restored = restoredFailures.get(last);
     const tell = (place: number): number => {
-      this.inner.fail(task, last);
-      const isTaken = !this.isMuted && !('closed' in this.target.consumer && this.target.consumer.closed);
-      if (isTaken) taken.take(place);
+      this.inner.fail(task, last, () => taken.take(place));
       return 0;
     };
     if (restored !== undefined) {

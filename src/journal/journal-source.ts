@@ -1,3 +1,4 @@
+import { warn } from '#platform';
 import type { MemberState } from '../contract/quorum.js';
 import type {
   HandoverWatch,
@@ -18,10 +19,15 @@ import type { TaskNames } from './task-names.js';
 /** A scheduler is opened anew, instead of passing over its tasks, if so many in a row are done. */
 export const LONG_ROW = 1000;
 
+const SILENCE_MS = 10_000;
+const SILENT =
+  'the journal has passed over tasks that were done, and the scheduler has sent nothing since. If they are messages of a broker, it waits for their acknowledgement: leave the journal out, and acknowledge in onOutcome';
+
 /** What the source needs of the run that it belongs to. */
 export interface SourceRun {
   readonly names: TaskNames;
   readonly isOrdered: boolean;
+  readonly skipsRepeatedIds: boolean;
   /** Returns the name of a task; undefined if tasks are known by their number. */
   readonly id: ((task: unknown) => string) | undefined;
   /**
@@ -54,6 +60,8 @@ export class JournalSource implements Source, SourceSink<unknown> {
   private isClosed = false;
   private ending: (() => void) | undefined;
   private giveUp: (() => void) | undefined;
+  private silence: ReturnType<typeof setTimeout> | undefined;
+  private hasWarned = false;
   /** Number of tasks that the pool has asked for, and number that the scheduler was asked for. */
   private credits = 0;
   private asked = 0;
@@ -152,6 +160,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    clearTimeout(this.silence);
     this.giveUp?.();
     this.inner?.close();
     this.reportIfStopped();
@@ -176,6 +185,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
     }
     this.picking = 0;
     if (fresh.length < tasks.length) this.handovers?.forget();
+    if (this.inner?.isPushed) this.watchSilence(fresh.length < tasks.length);
     this.deliver(fresh);
     if (problem) return this.stop(() => this.sink.fail(problem.error));
     const missing = this.run.id ? 0 : (numbers?.nextMissing(this.number) ?? 0);
@@ -191,6 +201,16 @@ export class JournalSource implements Source, SourceSink<unknown> {
   fail(error: unknown): void {
     this.ending = () => this.sink.fail(error);
     this.pump();
+  }
+
+  /** A broker sends no more while its messages are not acknowledged, and nothing else would show why. */
+  private watchSilence(hasPassedOver: boolean): void {
+    clearTimeout(this.silence);
+    if (!hasPassedOver || this.hasWarned || this.isClosed) return;
+    this.silence = setTimeout(() => {
+      this.hasWarned = this.asked > 0;
+      if (this.hasWarned) warn(SILENT);
+    }, SILENCE_MS).unref();
   }
 
   /** Delivers what is left of earlier runs. The pool takes nothing before its first request. */
@@ -280,7 +300,12 @@ export class JournalSource implements Source, SourceSink<unknown> {
         const name = this.nameOf(id, task);
         const { written = 0 } = this.encode(name);
         const state = known.names.see(this.bytes, written);
-        if (state === SEEN) throw this.run.problem(`two tasks have the id ${name}: each task needs its own`);
+        if (state === SEEN) {
+          if (this.run.skipsRepeatedIds) continue;
+          throw this.run.problem(
+            `two tasks have the id ${name}: give each task its own, or set repeatedIds (--repeated-ids) to "skip"`,
+          );
+        }
         if (state === DONE) {
           this.announceInOrder(idText(name), fresh);
           continue;

@@ -64,8 +64,8 @@ export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSo
 }
 
 /**
- * Checks the options of one stream of outcomes. They are those of a stream of tasks without `deadLetters` and
- * `processResult`, which apply only to results.
+ * Checks the options of one stream of outcomes. They are those of a stream of tasks without `deadLetters`,
+ * `processResult` and `onOutcome`, which apply only to results.
  *
  * @param options - `undefined` means all defaults
  * @throws OptionError: an option is unknown, invalid, or not supported by `outcomes()`; the first one found
@@ -83,6 +83,7 @@ export function checkOutcomesOptions<T, R>(options?: SolveOptions<T, R>): Checke
 const OF_RESULTS = [
   ['deadLetters', 'failed tasks are among the outcomes, as those with status "failed"'],
   ['processResult', 'process the value of each outcome with status "done" where you consume them'],
+  ['onOutcome', 'it emits what that would get'],
 ] as const;
 
 const TASK_RULES = /* @__PURE__ */ taskRules<never>();

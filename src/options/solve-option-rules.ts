@@ -43,6 +43,8 @@ export type CheckedSolveOptions<T, R> = Checked<
   | 'on'
   | 'onProgress'
   | 'onDropped'
+  | 'onOutcome'
+  | 'payload'
 > & {
   /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
   readonly growsWithSlots?: boolean | undefined;
@@ -136,6 +138,8 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   on: or(label),
   onProgress: or(callable()),
   onDropped: or(callable()),
+  onOutcome: or(callable()),
+  payload: or(callable()),
 });
 
 /** Options of one task, with their defaults. */

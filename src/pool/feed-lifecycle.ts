@@ -54,11 +54,11 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   private readonly sink: ResultSink;
   /** Set once all tasks are to be cancelled, with the reason. */
   private cancelReason: Ending;
-  /** Set while the error of the stream waits for the results that came before it. */
-  private deadline: Subscription | undefined;
+  /** The error of the stream waits for the results that came before it. */
+  private isFailing = false;
   /** Set while a drain waits for tasks that the scheduler was asked for. */
   private drainTimer: Subscription | undefined;
-  /** Set while a cancelled stream waits for `processResult`. */
+  /** Set while a cancelled stream waits for the functions that take its outcomes. */
   private cancelTimer: Subscription | undefined;
   private stopper: AbortController | undefined;
   /** The source has ended, or takes nothing new. */
@@ -73,6 +73,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   private isAtEnd = false;
   private counts: StreamCounts | undefined;
   private givenUp: unknown[] | undefined;
+  /** Number of values that did not become tasks because an option threw. */
+  private refused = 0;
   /** Every task has its outcome, and the consumer has received all of them. */
   private isDelivered = false;
   /** The scheduler runs in another thread and is not gone yet. */
@@ -97,7 +99,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
 
   /** Number of values that the scheduler has dropped so far. */
   get dropped(): number {
-    return this.source?.dropped ?? 0;
+    return this.refused + (this.source?.dropped ?? 0);
   }
 
   get outlet(): Stage['outlet'] {
@@ -117,9 +119,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   get awaited(): string | undefined {
     if (this.isDelivered || this.drainTimer) return `the scheduler of stream ${this.id}`;
     const feed = this.pool.dispatcher.state.feeds.get(this.id);
-    return feed?.unconsumed === 0
+    return feed?.unconsumed === 0 && feed.untold === 0
       ? undefined
-      : `the consumer or processResult of stream ${this.id} to take its results`;
+      : `the consumer, processResult, deadLetters or onOutcome of stream ${this.id} to take its results`;
   }
 
   /** Opens the scheduler and starts the dispatch. */
@@ -179,13 +181,16 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     this.request.outlet?.fail();
     if (this.opened) this.cancelTasks(reason);
     // A call of `processResult` may never return, or may itself wait for this.
-    if (!this.isDelivered && !this.deadline && !this.isAbandoned)
-      this.cancelTimer = this.pool.after(this.pool.patience.stopTimeout, () => this.mute());
+    if (this.isDelivered) return;
+    this.cancelTimer = this.pool.after(this.pool.patience.stopTimeout, () => {
+      this.mute(reason);
+      this.sink.giveUp?.(reason);
+    });
   }
 
   abandon(reason: unknown): void {
     this.isAbandoned = true;
-    this.mute();
+    this.mute(reason);
     this.cancel(reason);
   }
 
@@ -199,19 +204,22 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     this.pool.dispatcher.apply({ type: 'consumed', feed: this.id, count });
   }
 
+  waiting(count: number): void {
+    this.pool.dispatcher.apply({ type: 'untold', feed: this.id, count });
+  }
+
   fatal(error: unknown): void {
     // This error is about an earlier result than the error that waits.
-    if (this.deadline) this.cancelReason = { error };
-    this.mute();
+    if (this.isFailing) this.cancelReason = { error };
+    this.mute(error);
     this.cancel(error);
   }
 
   failed(error: unknown): void {
-    if (this.deadline) return;
-    if (this.isDelivered || this.cancelReason) return this.sink.mute();
-    // A call of `processResult` may never return.
-    this.deadline = this.pool.after(this.pool.patience.stopTimeout, () => this.mute());
-    this.sink.mute(true);
+    if (this.isFailing) return;
+    if (this.isDelivered || this.cancelReason) return this.mute(error);
+    this.isFailing = true;
+    this.sink.mute(true, error);
     this.cancel(error);
   }
 
@@ -219,7 +227,6 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     if (this.isDelivered) return;
     this.isDelivered = true;
     this.stopListening?.();
-    this.deadline?.unsubscribe();
     this.cancelTimer?.unsubscribe();
     const released = this.source?.released;
     this.isReleasing = released !== undefined;
@@ -235,7 +242,13 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     });
   }
 
-  drop(values: readonly unknown[]): void {
+  refuse(values: readonly unknown[], error: unknown): void {
+    this.refused += values.length;
+    this.drop(values, { error });
+  }
+
+  drop(values: readonly unknown[], cause: Ending = this.cancelReason): void {
+    this.sink.drop?.(values, cause ? cause.error : new DOMException('the task was dropped', 'AbortError'));
     if (this.earlyEnd) this.givenUp = (this.givenUp ?? []).concat(values);
     try {
       this.request.dropped?.(values);
@@ -243,7 +256,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
       if (this.isDelivered || this.cancelReason) warn(`onDropped threw ${describeThrown(error)}`);
       else this.failed(error);
     }
-    if (this.request.dropped || !this.isDrained || this.cancelReason || (this.earlyEnd && !this.hasEnded)) return;
+    const isTold = this.request.dropped || this.sink.drop;
+    if (isTold || !this.isDrained || cause || this.cancelReason || (this.earlyEnd && !this.hasEnded)) return;
     warn(`a drain has left ${values.length} tasks of the scheduler unsolved. To get them, give the option onDropped`);
   }
 
@@ -339,10 +353,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   }
 
   /** Lets nothing more reach the consumer. */
-  private mute(): void {
-    this.deadline?.unsubscribe();
-    this.deadline = undefined;
-    this.sink.mute();
+  private mute(reason: unknown): void {
+    this.isFailing = false;
+    this.sink.mute(false, (this.cancelReason ?? { error: reason }).error);
   }
 
   private cancelTasks(reason: unknown): void {

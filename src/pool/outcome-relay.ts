@@ -11,6 +11,7 @@ interface Listener {
   noteGivenUp(tasks: readonly Task[]): void;
   noteCounts(counts: StreamCounts): void;
   failed(error: unknown): void;
+  refuse(values: readonly unknown[], reason: unknown): void;
 }
 
 /**
@@ -36,6 +37,10 @@ export class OutcomeRelay implements FeedPorts {
 
   get solver(): string | undefined {
     return this.request.solver;
+  }
+
+  get payload(): FeedRequest['payload'] {
+    return this.request.payload;
   }
 
   retryAfter(task: Task, thrown: unknown): number | undefined {
@@ -85,7 +90,8 @@ export class OutcomeRelay implements FeedPorts {
     this.sink.over();
   }
 
-  fatal(error: unknown): void {
+  fatal(error: unknown, unqueued?: readonly unknown[]): void {
+    if (unqueued) this.feed.refuse(unqueued, error);
     this.feed.failed(error);
   }
 }

@@ -30,6 +30,8 @@ export interface FeedRequest {
   readonly inContext?: InContext | undefined;
   /** Returns the `key` and `priority` of each task; undefined if neither option is set. May throw. */
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
+  /** The option `payload`. May throw. */
+  readonly payload?: ((value: unknown) => unknown) | undefined;
   /** See `FeedConfig.adopt`. */
   readonly adopt?: ((task: Task) => void) | undefined;
   /** Where later stages pause the results. Absent if they are not emitted by an Observable. */

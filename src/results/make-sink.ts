@@ -21,7 +21,8 @@ export function makeSink(
   inContext: InContext,
   events: SinkEvents,
 ): ResultSink {
-  const inOrder = (sink: ResultSink): ResultSink => (options.ordered ? orderedSink(sink, events) : sink);
+  const takesFailures = target.wanted === 'outcomes' || (options.deadLetters ?? options.onOutcome) !== undefined;
+  const inOrder = (sink: ResultSink): ResultSink => (options.ordered ? orderedSink(sink, events, takesFailures) : sink);
   if (target.wanted === 'pulled values')
     return inOrder(valuesSink(pullBuffer(target.consumer, events, options.resultCapacity), options, inContext, events));
   const { outlet } = target.consumer;
@@ -34,12 +35,11 @@ export function makeSink(
 
 function valuesSink(
   output: ValueOutput,
-  { processResult, processConcurrency, ordered, deadLetters }: CheckedSolveOptions<unknown, unknown>,
+  options: CheckedSolveOptions<unknown, unknown>,
   inContext: InContext,
   events: SinkEvents,
 ): ResultSink {
-  const values = valueSink(output, inContext, deadLetters, events);
-  if (!processResult) return values;
-  const processing = { process: processResult, concurrency: processConcurrency, ordered };
-  return processingSink(processing, values, output, inContext, events);
+  const values = valueSink(output, inContext, events);
+  const isProcessed = options.processResult ?? options.deadLetters ?? options.onOutcome;
+  return isProcessed ? processingSink(options, values, output, inContext, events) : values;
 }

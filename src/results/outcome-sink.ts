@@ -1,9 +1,7 @@
-import type { Outcome, OutcomeFacts } from '../contract/outcome.js';
-import type { Task } from '../contract/task.js';
+import type { Outcome } from '../contract/outcome.js';
+import { cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './delivery.js';
 import type { PushOutput } from './push-output.js';
 import type { InContext, ResultSink } from './result-sink.js';
-
-type Failure = (Outcome<unknown, unknown> & { status: 'failed' })['error'];
 
 /** Emits the outcome of every task with its facts, including failed and cancelled tasks. */
 export function outcomeSink(output: PushOutput, inContext: InContext): ResultSink {
@@ -23,32 +21,18 @@ export function outcomeSink(output: PushOutput, inContext: InContext): ResultSin
   return {
     timed: true,
     deliver: (worker, tasks, values, times) =>
-      emit(
-        tasks.map((task, i) => ({
-          status: 'done',
-          value: values[i],
-          ...facts(task, task.attempts + 1, worker, typeof times === 'number' ? times : (times[i] as number)),
-        })),
-      ),
+      emit(tasks.map((task, at) => doneOutcome(task, values[at], worker, timeAt(times, at)))),
     // Workers are told that each task has one result, so no parts arrive.
     parts: (_worker, _task, values) => values.length,
     ended: () => undefined,
-    fail(task, last) {
-      emit([
-        { status: 'failed', error: last.error as Failure, ...facts(task, task.attempts, last.workerId, last.ranMs) },
-      ]);
+    fail(task, last, taken) {
+      emit([failedOutcome(task, last)]);
+      if (!muted && !output.closed) taken?.();
     },
-    cancel(tasks, reason) {
-      emit(tasks.map((task) => ({ status: 'cancelled', reason, ...facts(task, task.attempts, undefined, 0) })));
-    },
+    cancel: (tasks, reason) => void emit(tasks.map((task) => cancelledOutcome(task, reason))),
     over: () => output.events.drained(),
     mute() {
       muted = true;
     },
   };
-}
-
-function facts(task: Task, attempts: number, workerId: number | undefined, ranMs: number): OutcomeFacts<unknown> {
-  const queuedMs = task.leasedAt === 0 ? 0 : task.leasedAt - task.queuedAt;
-  return { task: task.value, index: task.index, attempts, workerId, queuedMs, ranMs };
 }

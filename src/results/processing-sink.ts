@@ -1,137 +1,151 @@
-import { ArrayQueue } from '../collections/array-queue.js';
-import type { Task } from '../contract/task.js';
-import { isThenable } from '../interop/is-thenable.js';
+import type { FailedAttempt } from '../contract/outcome.js';
+import type { CheckedSolveOptions } from '../options/check-options.js';
+import { CallQueue } from './call-queue.js';
+import { type Delivery, delivery, timeAt } from './delivery.js';
+import { OutcomeHook } from './outcome-hook.js';
 import type { InContext, ResultSink, SinkEvents, ValueOutput } from './result-sink.js';
 
-export interface Processing {
-  process(result: unknown, task: unknown): unknown;
-  /** Maximum number of calls that are running at a time. */
-  readonly concurrency: number;
-  /** Whether the processed values are emitted in the order in which their calls were started. */
-  readonly ordered: boolean;
-}
-
-/** A call that is still running, or whose value waits for its turn. */
-interface ProcessCall {
-  processed: unknown;
-  isDone: boolean;
-}
+export type Processing = Pick<
+  CheckedSolveOptions<unknown, unknown>,
+  'processResult' | 'deadLetters' | 'onOutcome' | 'processConcurrency' | 'ordered'
+>;
 
 /**
- * Passes results through `processResult`, in the order in which they came, and emits what it returns. Results that wait
- * for it count against `resultCapacity`, and so do values that wait for their turn after it. A slow function therefore
- * slows down the dispatch.
+ * Passes results to `processResult` and failed tasks to `deadLetters`, then both to `onOutcome`, and awaits each call.
+ * Results that wait count against `resultCapacity`, and other outcomes against `queueCapacity`. A slow function
+ * therefore slows down the dispatch. `inner` gets what none of these functions takes.
  */
 export function processingSink(
-  { process, concurrency, ordered }: Processing,
+  { processResult, deadLetters, onOutcome, processConcurrency, ordered }: Processing,
   inner: ResultSink,
   output: ValueOutput,
   inContext: InContext,
   events: SinkEvents,
 ): ResultSink {
-  const backlog = new ArrayQueue<{ readonly task: Task; readonly value: unknown }>();
-  /** Calls in the order in which they were started; used only if `ordered`. */
-  const callsInOrder = new ArrayQueue<ProcessCall>();
-  let running = 0;
-  let working = false;
-  let muted = false;
-  let takesResults = true;
+  /** Set once no further outcome is processed. Those that wait still are, until `muted` is set. */
+  let closed: Delivery['cancelled'];
+  let muted: Delivery['cancelled'];
   let isOver = false;
+  /** Results, and other outcomes, that are through and not reported to the pool yet. */
   let taken = 0;
+  let through = 0;
 
-  const emit = (processed: unknown): void => {
-    if (!muted) taken += output.closed ? 1 : output.emit(processed);
+  const process = (each: Delivery): unknown => {
+    const { task, kind, value } = each;
+    each.cancelled ??= muted;
+    each.isHandled = !each.cancelled && kind !== 'end' && !!(kind === 'failure' ? deadLetters : processResult);
+    if (!each.isHandled) return undefined;
+    if (kind !== 'failure') return processResult?.(value, task.value);
+    const { index, attempts, history = [value as FailedAttempt] } = task;
+    return deadLetters?.next({ task: task.value, index, error: (value as FailedAttempt).error, attempts, history });
   };
-  /** Emits the values whose turn has come. */
-  const emitInTurn = (): void => {
-    while (callsInOrder.peek()?.isDone) emit(callsInOrder.take().processed);
+  const threw = (each: Delivery, error: unknown): void => {
+    each.cancelled = { reason: error };
+    // Without an order, the results that wait are no later than the failure.
+    if (each.kind === 'failure' && !ordered) events.failed(error);
+    else fail(error, undefined);
   };
-  const begin = (task: Task, value: unknown): void => {
-    const processed = process(value, task.value);
-    if (isThenable(processed)) {
-      const call: ProcessCall = { processed: undefined, isDone: false };
-      running++;
-      if (ordered) callsInOrder.push(call);
-      Promise.resolve(processed).then((value) => finish(call, value), processFailed);
-    } else if (callsInOrder.size > 0) callsInOrder.push({ processed, isDone: true });
-    else emit(processed);
+  const processed = (each: Delivery, returned: unknown): void => {
+    if (each.isHandled) each.processed = returned;
+    if (hook) hook.push(each);
+    else done(each);
   };
-  /** Processes the backlog. Synchronous results are handled in a loop, without a promise for each. */
-  const work = (): void => {
-    // If the loop is running already, it also handles results that arrive meanwhile.
-    if (working) return;
-    working = true;
-    try {
-      while (backlog.size > 0 && running < concurrency && !muted) {
-        const { task, value } = backlog.take();
-        begin(task, value);
-      }
-    } catch (error) {
-      events.fatal(error);
-    } finally {
-      working = false;
+  const done = (each: Delivery): void => {
+    const isWanted = !each.cancelled && !muted && !output.closed;
+    if (each.kind === 'result' || each.kind === 'part') taken += isWanted ? output.emit(each.processed) : 1;
+    else {
+      through++;
+      if (isWanted) each.taken?.();
     }
   };
-  /** Processes the backlog as far as possible. Returns how many results were taken. */
-  const processBacklog = (): number => {
-    if (working || running >= concurrency) return 0;
+  const fail = (error: unknown, about: Delivery | undefined): boolean => {
+    if (muted || (closed && about?.cancelled)) return false;
+    mute(false, error);
+    events.fatal(error);
+    return true;
+  };
+  /** Runs `work` in the context of the consumer. Returns how many results were taken. */
+  const run = (work: () => void): number => {
     inContext(work);
-    const count = taken;
-    taken = 0;
+    const [count, others] = [taken, through];
+    taken = through = 0;
+    if (others > 0) events.waiting(-others);
     return count;
   };
-  const finish = (call: ProcessCall, processed: unknown): void => {
-    running--;
-    inContext(() => {
-      if (ordered) {
-        call.processed = processed;
-        call.isDone = true;
-        emitInTurn();
-      } else emit(processed);
-      work();
-    });
-    const count = taken;
-    taken = 0;
+  const resume = (work: () => void): void => {
+    const count = run(work);
     if (count > 0) events.consumed(count);
     reportIfDrained();
   };
-  const processFailed = (error: unknown): void => {
-    running--;
-    events.fatal(error);
-    reportIfDrained();
-  };
   const reportIfDrained = (): void => {
-    // After `mute`, do not wait for running calls: their values are not needed, and one may never return.
-    if (isOver && (running === 0 || muted) && backlog.size === 0) events.drained();
+    // After `mute`, the values of running calls are not needed, and one may never return.
+    if (!isOver || !(hook ? hook.isIdle : muted || calls.isIdle)) return;
+    isOver = false;
+    events.drained();
   };
+  const mute = (keepsEarlier?: boolean, reason?: unknown): void => {
+    closed ??= { reason };
+    inner.mute();
+    if (keepsEarlier || muted) return;
+    muted = { reason };
+    // What waits is cancelled now, and need not wait for the calls that run.
+    calls.concurrency = Infinity;
+    // In a microtask: the caller of `mute` still has to cancel the feed with its reason.
+    queueMicrotask(() => resume(work));
+  };
+  const push = (each: Delivery): void => {
+    each.cancelled ??= closed;
+    if (hook) inContext(() => hook.expect(each));
+    calls.push(each);
+  };
+  const pushEnd = (each: Delivery): void => {
+    events.waiting(1);
+    push(each);
+  };
+  const work = (): void => calls.work();
+  const workNow = (): number => (calls.canWork ? run(work) : 0);
+
+  const calls = new CallQueue({ call: process, threw, done: processed, resume }, processConcurrency, ordered);
+  const hook =
+    onOutcome && new OutcomeHook(onOutcome, { done, resume, fail, muted: () => muted }, processConcurrency, ordered);
+  const passesResults = !processResult && !hook && !ordered;
+
   return {
-    timed: false,
-    deliver(_worker, tasks, values) {
-      if (!takesResults) return values.length;
-      for (const [i, task] of tasks.entries()) backlog.push({ task, value: values[i] });
-      return processBacklog();
+    timed: hook !== undefined,
+    deliver(worker, tasks, values, times) {
+      if (passesResults || (closed && !hook)) return inner.deliver(worker, tasks, values, times);
+      for (const [at, task] of tasks.entries()) push(delivery(task, 'result', values[at], worker, timeAt(times, at)));
+      return workNow();
     },
-    parts(_worker, task, values) {
-      if (!takesResults) return values.length;
-      for (const value of values) backlog.push({ task, value });
-      return processBacklog();
+    parts(worker, task, values) {
+      if (passesResults || (closed && !hook)) return inner.parts(worker, task, values);
+      // The end of a task must not overtake its results.
+      if (hook) calls.keepsOrder = true;
+      for (const value of values) push(delivery(task, 'part', value, worker, 0));
+      return workNow();
     },
-    ended: inner.ended,
-    fail: inner.fail,
-    cancel: inner.cancel,
+    ended(task) {
+      if (!hook) return;
+      pushEnd(delivery(task, 'end', undefined, task.worker, 0));
+      resume(work);
+    },
+    fail(task, last, whenTaken) {
+      if (!deadLetters && !hook) return inner.fail(task, last);
+      pushEnd(Object.assign(delivery(task, 'failure', last, last.workerId, last.ranMs), { taken: whenTaken }));
+      resume(work);
+    },
+    cancel(tasks, reason) {
+      if (!hook) return inner.cancel(tasks, reason);
+      for (const task of tasks)
+        pushEnd(Object.assign(delivery(task, 'end', undefined, undefined, 0), { cancelled: { reason } }));
+      resume(work);
+    },
+    drop: hook && ((values, reason) => resume(() => hook.drop(values, reason))),
+    giveUp: hook && ((reason) => resume(() => hook.giveUp(reason))),
     over() {
       isOver = true;
       reportIfDrained();
     },
-    mute(keepsEarlier) {
-      takesResults = false;
-      inner.mute();
-      if (keepsEarlier) return;
-      muted = true;
-      backlog.clear();
-      callsInOrder.clear();
-      // Report it in a microtask: the caller of `mute` still has to cancel the feed with its reason.
-      if (isOver) queueMicrotask(reportIfDrained);
-    },
+    mute,
   };
 }

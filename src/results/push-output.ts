@@ -20,6 +20,7 @@ export class PushOutput implements ValueOutput {
     this.outer = events;
     this.events = {
       consumed: (count) => events.consumed(count),
+      waiting: (count) => events.waiting(count),
       fatal: (error) => events.fatal(error),
       failed: (error) => events.failed(error),
       drained: () => {

@@ -27,18 +27,25 @@ export interface ResultSink {
   discard?: ((task: Task, count: number) => void) | undefined;
   /** A task is done that gave several results, or none. All of them were passed to `parts` before. */
   ended(task: Task): void;
-  fail(task: Task, last: FailedAttempt): void;
+  /** `taken` is called once the consumer has accepted the failure as the outcome of the task, if it does. */
+  fail(task: Task, last: FailedAttempt, taken?: () => void): void;
   cancel(tasks: readonly Task[], reason: unknown): void;
   /** Every task has its outcome, and no more can come. */
   over(): void;
   /** Nothing more may reach the consumer, except, with `keepsEarlier`, results that wait for `processResult` now. */
-  mute(keepsEarlier?: boolean): void;
+  mute(keepsEarlier?: boolean, reason?: unknown): void;
+  /** Takes values of the scheduler that never entered the queue. Present only with `onOutcome`. */
+  drop?: ((values: readonly unknown[], reason: unknown) => void) | undefined;
+  /** Ends the wait for `onOutcome`, which goes on after `mute`. */
+  giveUp?: ((reason: unknown) => void) | undefined;
 }
 
 /** What a sink reports to the pool. */
 export interface SinkEvents {
   /** The consumer took results after they were delivered. A negative count takes room away. */
   consumed(count: number): void;
+  /** So many more outcomes without a result wait for the consumer, or fewer. As many tasks less are pulled. */
+  waiting(count: number): void;
   /** The stream cannot go on. */
   fatal(error: unknown): void;
   /** The stream ends with this error, once the results that came before it are processed. */

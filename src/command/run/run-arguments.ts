@@ -1,4 +1,5 @@
 import type { PoolOptions, Rate, SolveOptions } from '../../contract/pool-options.js';
+import type { FileJournalOptions } from '../../journal/file-journal.js';
 import {
   duration,
   fileUrl,
@@ -34,6 +35,7 @@ rearguard run --nats URL --name NAME [--on LABEL] [FILE…]  the same, on hosts
   --journal FILE    keep all outcomes in FILE, so that a killed run can go on
   --resume          continue the journal (--retry-failed: also redo failures)
   --id FIELD        what names a task in the journal        (default: all of it)
+  --repeated-ids skip  pass over a task whose id came before   (default: error)
   --progress WHEN   auto, always, never (--board :PORT: as a page with /metrics)
   --report FILE     write a page about the run (--trace FILE: for Perfetto)
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
@@ -58,6 +60,7 @@ const OPTIONS = {
   resume: { type: 'boolean' },
   'retry-failed': { type: 'boolean' },
   id: { type: 'string' },
+  'repeated-ids': { type: 'string' },
   progress: { type: 'string' },
   report: { type: 'string' },
   trace: { type: 'string' },
@@ -94,7 +97,7 @@ export interface RunArguments {
   readonly priority: string | undefined;
   /** The field that names a task in the journal. */
   readonly id: string | undefined;
-  readonly journal: { readonly file: string; readonly resume: boolean; readonly retryFailed: boolean } | undefined;
+  readonly journal: ({ readonly file: string; readonly resume: boolean } & FileJournalOptions) | undefined;
   readonly dead: string | undefined;
   readonly progress: 'auto' | 'always' | 'never';
   readonly report: string | undefined;
@@ -157,8 +160,11 @@ function hostsOf(given: Given<typeof OPTIONS>, servers: string, first = ''): Hos
 
 function journalOf(given: Given<typeof OPTIONS>): RunArguments['journal'] {
   const { journal: file, resume = false, 'retry-failed': retryFailed = false } = given;
-  if (file !== undefined) return { file, resume: resume || retryFailed, retryFailed };
-  const useless = (['resume', 'retry-failed', 'id'] as const).find((option) => given[option] !== undefined);
+  const repeatedIds = oneOf('repeated-ids', given['repeated-ids'], ['error', 'skip']);
+  if (file !== undefined) return { file, resume: resume || retryFailed, retryFailed, repeatedIds };
+  const useless = (['resume', 'retry-failed', 'id', 'repeated-ids'] as const).find(
+    (option) => given[option] !== undefined,
+  );
   if (useless) throw new UsageError(`--${useless} needs --journal FILE`);
   return undefined;
 }

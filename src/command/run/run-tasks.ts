@@ -131,11 +131,11 @@ const fieldOptions = ({ key, priority }: RunArguments): Pick<SolveOptions<unknow
 
 function journalOptions({ journal, id }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
   if (!journal) return {};
-  const { file, resume, retryFailed } = journal;
+  const { file, resume, ...options } = journal;
   if (!resume && (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0) {
     throw new UsageError(`${file} has the outcomes of an earlier run: add --resume to go on with it, or remove it`);
   }
-  return { journal: fileJournal(file, { retryFailed }), id: taskIdentity(id) };
+  return { journal: fileJournal(file, options), id: taskIdentity(id) };
 }
 
 /** Whether tasks have failed before a resumed run, which has not solved them again. */

@@ -140,6 +140,11 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
       if (feed) recordConsumed(feed, event.count);
       return;
     }
+    case 'untold': {
+      const feed = changeFeed(state, event.feed);
+      if (feed) feed.untold += event.count;
+      return;
+    }
     case 'withheld': {
       const feed = changeFeed(state, event.feed);
       if (feed) feed.withheld = event.count;

@@ -119,9 +119,16 @@ export class ReceiptSink implements ResultSink {
 
   fail(task: Task, last: FailedAttempt): void {
     if (this.isMuted) return;
-    this.inner.fail(task, last);
-    if (this.isMuted) this.journal.refused(task);
-    else this.end(task, 'failed');
+    const { journal } = this;
+    const pin = journal.pinOf(task);
+    let isSettled = false;
+    this.inner.fail(task, last, () => {
+      isSettled = true;
+      this.end(task, 'failed', pin);
+    });
+    if (isSettled || !this.isMuted) return;
+    journal.pins.release(pin);
+    journal.refused(task);
   }
 
   cancel(tasks: readonly Task[], reason: unknown): void {
@@ -146,10 +153,9 @@ export class ReceiptSink implements ResultSink {
     return receipt;
   }
 
-  private end(task: Task, outcome: 'done' | 'failed'): void {
-    const of = this.several.get(task);
-    if (!of) return this.journal.taken(task, outcome);
-    of.end = { outcome, pin: this.journal.pinOf(task) };
+  private end(task: Task, outcome: 'done' | 'failed', pin = this.journal.pinOf(task)): void {
+    const of = this.several.get(task) ?? { receipts: [], end: undefined };
+    of.end = { outcome, pin };
     this.advance(task, of);
   }
 

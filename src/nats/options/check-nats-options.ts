@@ -1,4 +1,5 @@
 import { OptionError } from '../../errors/error-classes.js';
+import { refuseBrokerOptions } from '../../journal/broker-options.js';
 import {
   type CheckedPoolOptions,
   type CheckedSolveOptions,
@@ -168,6 +169,7 @@ export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): Checked
     [openRules(), 'limits calls: give it to openNatsPool'],
     [{ outcomes: true }, 'is a method: use openNatsPool(…).outcomes(tasks), or the option deadLetters'],
   );
+  refuseBrokerOptions(checked, 'natsPool', 'Give it to a stream of openNatsPool');
   if (checked.shared?.ids)
     throw refusal('shared.ids', true, 'left out of a run, which stores its own results: give it to openNatsPool');
   const { batch = checked.chunk, resultCapacity = Math.max(checked.resultCapacity, checked.queueCapacity) } = given;

@@ -18,7 +18,7 @@ const OPTION_GROUPS = [
   {
     of: 'solve, outcomes, iterate, transform, solveWith and workerPool',
     names:
-      'solver deadLetters processResult resultCapacity resultBytes transferTask overflow signal total maxAttempts timeout retry ordered key perKey affinity patience priority processConcurrency rerun journal id on onProgress onDropped',
+      'solver deadLetters processResult resultCapacity resultBytes transferTask overflow signal total maxAttempts timeout retry ordered key perKey affinity patience priority processConcurrency rerun journal id on onProgress onDropped onOutcome payload',
   },
   { of: 'run', names: 'solver signal timeout retry transfer key affinity id priority delay on onProgress' },
 ].map(({ of, names }) => ({ of, names: names.split(' ') }));

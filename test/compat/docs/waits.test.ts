@@ -47,7 +47,8 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
     },
   }),
   '`processResult`': (hang) => ({ options: { processResult: hang } }),
-  '`deadLetters.next`, which is not awaited': (hang) => ({
+  '`onOutcome`': (hang) => ({ options: { onOutcome: hang } }),
+  '`deadLetters.next`': (hang) => ({
     solve: (task) => (task === 0 ? JSON.parse('') : new Promise((resolve) => setTimeout(resolve, 20, task))),
     options: { deadLetters: { next: hang } },
   }),

@@ -64,7 +64,8 @@ describe('results in order', () => {
     sink.mute();
     expect(give(sink, [0])).toBe(1);
     sink.over();
-    expect(inner.log).toEqual(['mute', 'over']);
+    // The muted sink behind it drops what still comes.
+    expect(inner.log).toEqual(['mute', '1: r0', 'over']);
   });
 
   test('of a task with several go on as they come in its turn, and wait before it', () => {

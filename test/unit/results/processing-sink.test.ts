@@ -17,11 +17,13 @@ class Desk {
 
   constructor(processing: Partial<Processing> = {}) {
     this.processing = {
-      process: (result) => {
+      processResult: (result) => {
         this.begun.push(String(result));
         return new Promise((resolve, reject) => this.ends.set(result, { resolve, reject }));
       },
-      concurrency: 1,
+      deadLetters: undefined,
+      onOutcome: undefined,
+      processConcurrency: 1,
       ordered: false,
       ...processing,
     };
@@ -61,7 +63,7 @@ describe('processResult', () => {
   });
 
   test('is called for as many results at a time as it may, in the order they came', async () => {
-    const desk = new Desk({ concurrency: 2 });
+    const desk = new Desk({ processConcurrency: 2 });
     give(desk.sink, [0, 1, 2, 3]);
     expect(desk.begun).toEqual(['r0', 'r1']);
     await desk.end('r1');
@@ -71,7 +73,7 @@ describe('processResult', () => {
   });
 
   test('has its values emitted as they come', async () => {
-    const desk = new Desk({ concurrency: 2 });
+    const desk = new Desk({ processConcurrency: 2 });
     give(desk.sink, [0, 1]);
     await desk.end('r1');
     await desk.end('r0');
@@ -80,7 +82,7 @@ describe('processResult', () => {
   });
 
   test('has its values emitted in order if that is wanted; those that wait count as not taken', async () => {
-    const desk = new Desk({ concurrency: 2, ordered: true });
+    const desk = new Desk({ processConcurrency: 2, ordered: true });
     give(desk.sink, [0, 1, 2]);
     await desk.end('r1');
     expect(desk.emitted).toEqual([]);
@@ -94,7 +96,7 @@ describe('processResult', () => {
   test('keeps a synchronous value in its turn behind one that is awaited', async () => {
     let end: (value: string) => void = () => undefined;
     const process = (result: unknown) => (result === 'r0' ? new Promise((resolve) => (end = resolve)) : `${result}!`);
-    const desk = new Desk({ process, concurrency: 2, ordered: true });
+    const desk = new Desk({ processResult: process, processConcurrency: 2, ordered: true });
     expect(give(desk.sink, [0, 1])).toBe(0);
     end('r0!');
     await Promise.resolve().then(() => undefined);
@@ -103,7 +105,7 @@ describe('processResult', () => {
   });
 
   test('is gone through at once where it is synchronous', () => {
-    const desk = new Desk({ process: (result) => `${result}!` });
+    const desk = new Desk({ processResult: (result) => `${result}!` });
     expect(give(desk.sink, [0, 1])).toBe(2);
     expect(desk.emitted).toEqual(['r0!', 'r1!']);
   });
@@ -111,7 +113,7 @@ describe('processResult', () => {
   test('is given what arrives while it runs afterwards, not in between', () => {
     const log: string[] = [];
     const desk: Desk = new Desk({
-      process: (result) => {
+      processResult: (result) => {
         log.push(`begin ${result}`);
         if (result === 'r0') expect(give(desk.sink, [1])).toBe(0);
         log.push(`end ${result}`);
@@ -129,7 +131,7 @@ describe('processResult', () => {
         awaited
           ? {}
           : {
-              process: () => {
+              processResult: () => {
                 throw NO;
               },
             },
@@ -144,7 +146,7 @@ describe('processResult', () => {
   );
 
   test('is waited for before the stream is over', async () => {
-    const desk = new Desk({ concurrency: 2 });
+    const desk = new Desk({ processConcurrency: 2 });
     give(desk.sink, [0, 1, 2]);
     desk.sink.over();
     await desk.end('r1');
@@ -169,7 +171,7 @@ describe('processResult', () => {
   test.each(['before', 'after'])(
     'is not waited for once nobody listens (%s every task has its outcome)',
     async (when) => {
-      const desk = new Desk({ concurrency: 2 });
+      const desk = new Desk({ processConcurrency: 2 });
       give(desk.sink, [0, 1, 2]);
       if (when === 'before') desk.sink.mute();
       desk.sink.over();
@@ -211,7 +213,7 @@ describe('processResult', () => {
         const pick = () => picks.next().value as number;
         const process = (result: unknown) =>
           pick() % 3 === 0 ? result : new Promise((resolve) => running.push(() => resolve(result)));
-        const desk = new Desk({ process, concurrency, ordered });
+        const desk = new Desk({ processResult: process, processConcurrency: concurrency, ordered });
         let taken = 0;
         let next = 0;
         const endOne = async () => {

@@ -17,7 +17,7 @@ function setUp(arrived: (buffer: ResultBuffer) => void = () => undefined, capaci
     heard,
     capacity,
   );
-  return { heard, buffer: buffer as ResultBuffer, sink: valueSink(exit, (work) => work(), undefined, heard) };
+  return { heard, buffer: buffer as ResultBuffer, sink: valueSink(exit, (work) => work(), heard) };
 }
 
 describe('results that are taken one by one', () => {

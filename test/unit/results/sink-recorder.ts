@@ -6,11 +6,16 @@ import { taskOf } from '../queue/make-task.js';
 /** Records what a sink reports to the pool, and counts the consumed results. */
 export class Heard implements SinkEvents {
   taken = 0;
+  untold = 0;
   readonly errors: unknown[] = [];
   isDrained = false;
 
   consumed(count: number): void {
     this.taken += count;
+  }
+
+  waiting(count: number): void {
+    this.untold += count;
   }
 
   fatal(error: unknown): void {

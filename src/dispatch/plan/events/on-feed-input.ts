@@ -93,6 +93,7 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     cancelled: 0,
     retried: 0,
     unconsumed: 0,
+    untold: 0,
     withheld: 0,
     resultSize: 0,
     hasHeldPool: false,

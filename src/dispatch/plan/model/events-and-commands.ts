@@ -85,6 +85,8 @@ export type PlanEvent =
   /** The time set by the `wake` command has come. */
   | { readonly type: 'woken' }
   | { readonly type: 'consumed'; readonly feed: FeedId; readonly count: number }
+  /** So many more outcomes without a result wait for the consumer, or fewer. */
+  | { readonly type: 'untold'; readonly feed: FeedId; readonly count: number }
   /** From now on, so much of the room for results is not to be used. */
   | { readonly type: 'withheld'; readonly feed: FeedId; readonly count: number }
   /** Tasks of the feed wait for their consumer, and others find no worker. */

@@ -88,6 +88,8 @@ export interface Feed extends FeedConfig {
   retried: number;
   /** Results that the consumer has not taken yet. */
   unconsumed: number;
+  /** Tasks whose outcome has no result, and waits for the consumer. They keep their place in the window. */
+  untold: number;
   /** Room for results that is not to be used, because the server of a pool over many machines could not hold them. */
   withheld: number;
   /** Recent estimate of the size of a result; 0 while nothing is known. */
@@ -343,7 +345,7 @@ export function sourceDemand(feed: Feed): number {
   if (!feed.sourceOpen || feed.draining || feed.window === 0) return 0;
   const held = unsettled(feed);
   if (isWellStocked(feed)) return 0;
-  const room = Math.min(feed.window - held, roomByBytes(feed, held)) - feed.credits;
+  const room = Math.min(feed.window - held - feed.untold, roomByBytes(feed, held)) - feed.credits;
   // The low mark is at half. A source that has sent less than it was asked for is asked again when the queue is empty.
   return feed.isPaged && feed.queue.ready > 0 && room < feed.queue.ready + feed.credits ? 0 : room;
 }

@@ -1,0 +1,96 @@
+import { ArrayQueue } from '../collections/array-queue.js';
+import { isThenable } from '../interop/is-thenable.js';
+
+export interface Calls<I> {
+  /** Calls the user's function. May throw, or return a promise. */
+  call(item: I): unknown;
+  threw(item: I, error: unknown): void;
+  /** Follows each call, also one that threw. */
+  done(item: I, returned: unknown): void;
+  /** Runs what follows an awaited call. */
+  resume(work: () => void): void;
+}
+
+/** A call whose end waits for its turn. */
+interface Turn<I> {
+  readonly item: I;
+  returned: unknown;
+  isDone: boolean;
+}
+
+/** Makes a call for each item, in order and a limited number at a time. Synchronous calls cost no promise. */
+export class CallQueue<I> {
+  concurrency: number;
+  /** Whether calls are `done` in the order in which they began. */
+  keepsOrder: boolean;
+  private readonly calls: Calls<I>;
+  private readonly backlog = new ArrayQueue<I>();
+  private readonly turns = new ArrayQueue<Turn<I>>();
+  private running = 0;
+  private isWorking = false;
+
+  constructor(calls: Calls<I>, concurrency: number, keepsOrder: boolean) {
+    this.calls = calls;
+    this.concurrency = concurrency;
+    this.keepsOrder = keepsOrder;
+  }
+
+  get isIdle(): boolean {
+    return this.running + this.backlog.size === 0 && !this.isWorking;
+  }
+
+  /** Whether `work` would begin a call now. */
+  get canWork(): boolean {
+    return !this.isWorking && this.running < this.concurrency && this.backlog.size > 0;
+  }
+
+  push(item: I): void {
+    this.backlog.push(item);
+  }
+
+  /** Begins as many calls as it may. What is pushed during a call comes after it. */
+  work(): void {
+    while (this.canWork) {
+      this.isWorking = true;
+      try {
+        this.begin(this.backlog.take());
+      } finally {
+        this.isWorking = false;
+      }
+    }
+  }
+
+  private begin(item: I): void {
+    const { calls } = this;
+    let returned: unknown;
+    try {
+      returned = calls.call(item);
+    } catch (error) {
+      calls.threw(item, error);
+    }
+    if (isThenable(returned)) this.await(item, returned);
+    else if (this.turns.size > 0) this.turns.push({ item, returned, isDone: true });
+    else calls.done(item, returned);
+  }
+
+  private await(item: I, promise: PromiseLike<unknown>): void {
+    const { calls, turns } = this;
+    const turn: Turn<I> | undefined = this.keepsOrder ? { item, returned: undefined, isDone: false } : undefined;
+    if (turn) turns.push(turn);
+    this.running++;
+    const end = (returned: unknown): void =>
+      calls.resume(() => {
+        if (turn) {
+          turn.returned = returned;
+          turn.isDone = true;
+          for (let next = turns.peek(); next?.isDone; next = turns.peek()) calls.done(turns.take().item, next.returned);
+        } else calls.done(item, returned);
+        this.running--;
+        this.work();
+      });
+    Promise.resolve(promise).then(end, (error) => {
+      calls.threw(item, error);
+      end(undefined);
+    });
+  }
+}

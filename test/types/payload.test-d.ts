@@ -1,0 +1,56 @@
+import { type Outcome, openPool, type PausableObservable, solveWith, type WorkerPool, workerPool } from 'rearguard';
+import { exposeSolvers } from 'rearguard/worker';
+import { type Observable, of } from 'rxjs';
+import { expectTypeOf } from 'vitest';
+
+interface Message {
+  readonly data: string;
+  ack(): void;
+}
+declare const messages: AsyncIterable<Message>;
+declare const message: Message;
+const length = (text: string): number => text.length;
+const pool = openPool(length);
+const named = openPool(exposeSolvers({ length }));
+
+// The solver gets the payload, and every option the message.
+const acknowledged = workerPool({
+  scheduler: messages,
+  worker: length,
+  payload: ({ data }) => data,
+  processResult: (count, { data }) => data.length === count,
+  onOutcome: (outcome) => void expectTypeOf(outcome).toEqualTypeOf<Outcome<Message, number>>(),
+});
+expectTypeOf(acknowledged).toEqualTypeOf<WorkerPool<boolean>>();
+workerPool({
+  scheduler: messages,
+  worker: new URL('./worker.js', import.meta.url),
+  payload: ({ data }) => data,
+  onOutcome: ({ task }) => task.ack(),
+});
+expectTypeOf(pool.solve(messages, { payload: ({ data }) => data, onOutcome: ({ task }) => task.ack() })).toEqualTypeOf<
+  PausableObservable<number>
+>();
+expectTypeOf(pool.outcomes(messages, { payload: ({ data }) => data })).toEqualTypeOf<
+  PausableObservable<Outcome<Message, number>>
+>();
+expectTypeOf(pool.iterate(messages, { payload: ({ data }) => data })).toEqualTypeOf<AsyncIterableIterator<number>>();
+expectTypeOf(pool.map(messages, { payload: ({ data }) => data })).toEqualTypeOf<Promise<number[]>>();
+expectTypeOf(pool.transform({ payload: ({ data }: Message) => data })).toEqualTypeOf<
+  TransformStream<Message, number>
+>();
+expectTypeOf(named.solve(messages, { solver: 'length', payload: ({ data }) => data })).toEqualTypeOf<
+  PausableObservable<number>
+>();
+expectTypeOf(of(message).pipe(solveWith(pool, { payload: ({ data }) => data }))).toEqualTypeOf<Observable<number>>();
+const inPipe$ = of(message).pipe(
+  solveWith(length, { size: 2, payload: ({ data }) => data, onOutcome: ({ task }) => task.ack() }),
+);
+expectTypeOf(inPipe$).toEqualTypeOf<Observable<number>>();
+
+// @ts-expect-error without a payload, the message itself would reach the solver
+pool.solve(messages);
+// @ts-expect-error the payload is not what the solver takes
+pool.solve(messages, { payload: ({ data }) => data.length });
+// @ts-expect-error the payload is not what the solver takes
+workerPool({ scheduler: messages, worker: length, payload: ({ data }) => data.length });
