@@ -368,8 +368,8 @@ export interface SolveOptions<T, R, P = R> {
    */
   payload?(task: T): unknown;
   /**
-   * Maximum number of calls of `processResult` and `deadLetters` that run at the same time, and of `onOutcome` unless
-   * `ordered` is set: a whole number from 1. Calls start in the order in which the outcomes arrive. Results are emitted as
+   * Maximum number of calls of `processResult` that run at the same time, a whole number from 1. It applies likewise to
+   * `deadLetters`, and to `onOutcome` unless `ordered` is set. Calls start in the order in which the outcomes arrive. Results are emitted as
    * the calls finish, or in task order with `ordered`. Default 1.
    */
   readonly processConcurrency?: number | undefined;

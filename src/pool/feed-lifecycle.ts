@@ -121,7 +121,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     const feed = this.pool.dispatcher.state.feeds.get(this.id);
     return feed?.unconsumed === 0 && feed.untold === 0
       ? undefined
-      : `the consumer, processResult, deadLetters or onOutcome of stream ${this.id} to take its results`;
+      : `the consumer, deadLetters, onOutcome or processResult of stream ${this.id} to take its results`;
   }
 
   /** Opens the scheduler and starts the dispatch. */

@@ -63,17 +63,19 @@ export class CallQueue<I> {
   private begin(item: I): void {
     const { calls } = this;
     let returned: unknown;
+    let promise: Promise<unknown> | undefined;
     try {
       returned = calls.call(item);
+      if (isThenable(returned)) promise = Promise.resolve(returned);
     } catch (error) {
       calls.threw(item, error);
     }
-    if (isThenable(returned)) this.await(item, returned);
+    if (promise) this.await(item, promise);
     else if (this.turns.size > 0) this.turns.push({ item, returned, isDone: true });
     else calls.done(item, returned);
   }
 
-  private await(item: I, promise: PromiseLike<unknown>): void {
+  private await(item: I, promise: Promise<unknown>): void {
     const { calls, turns } = this;
     const turn: Turn<I> | undefined = this.keepsOrder ? { item, returned: undefined, isDone: false } : undefined;
     if (turn) turns.push(turn);
@@ -88,7 +90,7 @@ export class CallQueue<I> {
         this.running--;
         this.work();
       });
-    Promise.resolve(promise).then(end, (error) => {
+    promise.then(end, (error) => {
       calls.threw(item, error);
       end(undefined);
     });

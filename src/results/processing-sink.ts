@@ -79,7 +79,7 @@ export function processingSink(
   };
   const reportIfDrained = (): void => {
     // After `mute`, the values of running calls are not needed, and one may never return.
-    if (!isOver || !(hook ? hook.isIdle : muted || calls.isIdle)) return;
+    if (!isOver || !(hook ? hook.isIdle : muted || (calls.isIdle && letters.isIdle))) return;
     isOver = false;
     events.drained();
   };
@@ -89,23 +89,29 @@ export function processingSink(
     if (keepsEarlier || muted) return;
     muted = { reason };
     // What waits is cancelled now, and need not wait for the calls that run.
-    calls.concurrency = Infinity;
+    calls.concurrency = letters.concurrency = Infinity;
     // In a microtask: the caller of `mute` still has to cancel the feed with its reason.
     queueMicrotask(() => resume(work));
   };
   const push = (each: Delivery): void => {
     each.cancelled ??= closed;
     if (hook) inContext(() => hook.expect(each));
-    calls.push(each);
+    (each.kind === 'failure' ? letters : calls).push(each);
   };
   const pushEnd = (each: Delivery): void => {
     events.waiting(1);
     push(each);
   };
-  const work = (): void => calls.work();
+  const work = (): void => {
+    letters.work();
+    calls.work();
+  };
   const workNow = (): number => (calls.canWork ? run(work) : 0);
 
-  const calls = new CallQueue({ call: process, threw, done: processed, resume }, processConcurrency, ordered);
+  const newQueue = () => new CallQueue({ call: process, threw, done: processed, resume }, processConcurrency, ordered);
+  const calls = newQueue();
+  // Without an order, failed tasks do not wait for `processResult`.
+  const letters = ordered ? calls : newQueue();
   const hook =
     onOutcome && new OutcomeHook(onOutcome, { done, resume, fail, muted: () => muted }, processConcurrency, ordered);
   const passesResults = !processResult && !hook && !ordered;

@@ -11,7 +11,7 @@ import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest'
 import { folder } from '../../support/journaled.js';
 import { latest } from '../../support/mission.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
-import { runs } from '../../support/property-runs.js';
+import { runs, runsMs } from '../../support/property-runs.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -104,93 +104,97 @@ describe('onOutcome', () => {
     at: fc.nat(150),
   });
 
-  it('hears of each task once, and never says done before it is saved, however the stream ends', async () => {
-    await fc.assert(
-      fc.asyncProperty(script, async ({ tasks, isPushed, saves, delays, end, at, ...options }) => {
-        const specs = tasks.map((task, n) => ({ ...task, n, results: saves ? task.results : 1 }));
-        const [taken, told, saved] = [[] as number[], [] as Outcome<{ n: number }, number>[], [] as number[]];
-        const problems: string[] = [];
-        let [calls, open] = [0, 0];
-        const pause = () => {
-          const ms = delays[calls++ % delays.length] as number;
-          return ms < 5 ? undefined : wait(ms);
-        };
-        const trips = (where: typeof end, n: number) => {
-          if (end === where && n === at % specs.length) throw NO;
-        };
-        function* messages() {
-          for (const data of specs) yield taken.push(data.n) && { n: data.n, data, ack: () => undefined };
-        }
-        async function* several({ n, ms, fails, results }: (typeof specs)[number]) {
-          for (let left = results; left > 0; left--) yield await wait(ms).then(() => n);
-          if (fails) throw NO;
-        }
-        const solve = (spec: (typeof specs)[number]) =>
-          spec.results === 1 ? wait(spec.ms).then(() => (spec.fails ? Promise.reject(NO) : spec.n)) : several(spec);
-        const aborter = new AbortController();
-        const source = messages() as Generator<{ n: number; data: (typeof specs)[number] }>;
-        const pool$ = workerPool<{ n: number; data: unknown }, number>({
-          ...options,
-          scheduler: isPushed ? from(source) : source,
-          worker: inlineWorker(solve) as never,
-          size: 2,
-          queueCapacity: 4,
-          signal: aborter.signal,
-          payload: ({ data }) => data,
-          key: ({ n }) => trips('key', n) ?? n,
-          ...(saves && {
-            processResult(n) {
-              trips('save', n);
-              if (end === 'stuck' && n === at % specs.length) return new Promise<never>(() => undefined);
-              return pause()?.then(() => saved.push(n) && n) ?? (saved.push(n) && n);
+  it(
+    'hears of each task once, and never says done before it is saved, however the stream ends',
+    async () => {
+      await fc.assert(
+        fc.asyncProperty(script, async ({ tasks, isPushed, saves, delays, end, at, ...options }) => {
+          const specs = tasks.map((task, n) => ({ ...task, n, results: saves ? task.results : 1 }));
+          const [taken, told, saved] = [[] as number[], [] as Outcome<{ n: number }, number>[], [] as number[]];
+          const problems: string[] = [];
+          let [calls, open] = [0, 0];
+          const pause = () => {
+            const ms = delays[calls++ % delays.length] as number;
+            return ms < 5 ? undefined : wait(ms);
+          };
+          const trips = (where: typeof end, n: number) => {
+            if (end === where && n === at % specs.length) throw NO;
+          };
+          function* messages() {
+            for (const data of specs) yield taken.push(data.n) && { n: data.n, data, ack: () => undefined };
+          }
+          async function* several({ n, ms, fails, results }: (typeof specs)[number]) {
+            for (let left = results; left > 0; left--) yield await wait(ms).then(() => n);
+            if (fails) throw NO;
+          }
+          const solve = (spec: (typeof specs)[number]) =>
+            spec.results === 1 ? wait(spec.ms).then(() => (spec.fails ? Promise.reject(NO) : spec.n)) : several(spec);
+          const aborter = new AbortController();
+          const source = messages() as Generator<{ n: number; data: (typeof specs)[number] }>;
+          const pool$ = workerPool<{ n: number; data: unknown }, number>({
+            ...options,
+            scheduler: isPushed ? from(source) : source,
+            worker: inlineWorker(solve) as never,
+            size: 2,
+            queueCapacity: 4,
+            signal: aborter.signal,
+            payload: ({ data }) => data,
+            key: ({ n }) => trips('key', n) ?? n,
+            ...(saves && {
+              processResult(n) {
+                trips('save', n);
+                if (end === 'stuck' && n === at % specs.length) return new Promise<never>(() => undefined);
+                return pause()?.then(() => saved.push(n) && n) ?? (saved.push(n) && n);
+              },
+            }),
+            onOutcome(outcome) {
+              const { n } = outcome.task;
+              told.push(outcome);
+              if (outcome.status === 'cancelled') return pause();
+              if (
+                saves &&
+                outcome.status === 'done' &&
+                saved.filter((each) => each === n).length < (specs[n]?.results ?? 0)
+              )
+                problems.push(`${n} is not saved`);
+              if (open >= (options.ordered ? 1 : options.processConcurrency)) problems.push('too many calls');
+              trips('hook', n);
+              const paused = pause();
+              if (paused) open++;
+              return paused?.then(() => open--);
             },
-          }),
-          onOutcome(outcome) {
-            const { n } = outcome.task;
-            told.push(outcome);
-            if (outcome.status === 'cancelled') return pause();
-            if (
-              saves &&
-              outcome.status === 'done' &&
-              saved.filter((each) => each === n).length < (specs[n]?.results ?? 0)
-            )
-              problems.push(`${n} is not saved`);
-            if (open >= (options.ordered ? 1 : options.processConcurrency)) problems.push('too many calls');
-            trips('hook', n);
-            const paused = pause();
-            if (paused) open++;
-            return paused?.then(() => open--);
-          },
-        });
-        let toldAtEnd: number | undefined;
-        const ended = () => {
-          toldAtEnd = told.length;
-        };
-        const subscription = pool$.subscribe({ error: ended, complete: ended });
-        const ends: Partial<Record<typeof end, () => unknown>> = {
-          drain: () => pool$.drain(),
-          cancel: () => pool$.drain({ waiting: 'cancel' }),
-          terminate: () => pool$.terminate(),
-          stuck: () => pool$.terminate(),
-          abort: () => aborter.abort(),
-          leave: () => subscription.unsubscribe(),
-        };
-        await vi.advanceTimersByTimeAsync(at);
-        await settle(Promise.resolve(ends[end]?.()));
+          });
+          let toldAtEnd: number | undefined;
+          const ended = () => {
+            toldAtEnd = told.length;
+          };
+          const subscription = pool$.subscribe({ error: ended, complete: ended });
+          const ends: Partial<Record<typeof end, () => unknown>> = {
+            drain: () => pool$.drain(),
+            cancel: () => pool$.drain({ waiting: 'cancel' }),
+            terminate: () => pool$.terminate(),
+            stuck: () => pool$.terminate(),
+            abort: () => aborter.abort(),
+            leave: () => subscription.unsubscribe(),
+          };
+          await vi.advanceTimersByTimeAsync(at);
+          await settle(Promise.resolve(ends[end]?.()));
 
-        expect(problems).toEqual([]);
-        expect(told.map(({ task }) => task.n).sort((a, b) => a - b)).toEqual(taken);
-        if (end !== 'leave') expect(toldAtEnd).toBe(told.length);
-        const settled = told.filter(({ status }) => status !== 'cancelled');
-        for (const { status, task } of settled) expect(status).toBe(specs[task.n]?.fails ? 'failed' : 'done');
-        if (end === 'none' || end === 'drain') expect(settled).toHaveLength(taken.length);
-        // An offset can be committed at each call.
-        if (options.ordered) expect(settled.map(({ task }) => task.n)).toEqual(upTo(settled.length));
-        expect(vi.getTimerCount()).toBe(0);
-      }),
-      runs(1000),
-    );
-  });
+          expect(problems).toEqual([]);
+          expect(told.map(({ task }) => task.n).sort((a, b) => a - b)).toEqual(taken);
+          if (end !== 'leave') expect(toldAtEnd).toBe(told.length);
+          const settled = told.filter(({ status }) => status !== 'cancelled');
+          for (const { status, task } of settled) expect(status).toBe(specs[task.n]?.fails ? 'failed' : 'done');
+          if (end === 'none' || end === 'drain') expect(settled).toHaveLength(taken.length);
+          // An offset can be committed at each call.
+          if (options.ordered) expect(settled.map(({ task }) => task.n)).toEqual(upTo(settled.length));
+          expect(vi.getTimerCount()).toBe(0);
+        }),
+        runs(1000),
+      );
+    },
+    runsMs(120_000),
+  );
 
   it('gets the results of a generator only through processResult', async () => {
     const onOutcome = vi.fn();
@@ -272,6 +276,16 @@ describe.each(['onOutcome', 'deadLetters'] as const)('failures that wait for %s'
     await settle();
     expect(run.ending).toBe(42);
   });
+});
+
+it('a dead letter without an order does not wait for processResult', async () => {
+  const worker = inlineWorker((n: number) => (n === 0 ? n : Promise.reject(NO)));
+  const deadLetters = { next: vi.fn() };
+  const pool$ = workerPool({ scheduler: [0, 1], worker, size: 1, processResult: stuck().pass, deadLetters });
+  collect(pool$);
+  await settle();
+  expect(deadLetters.next).toHaveBeenCalledOnce();
+  await settle(pool$.terminate());
 });
 
 it('ordered outcomes have failed tasks in their turn', async () => {

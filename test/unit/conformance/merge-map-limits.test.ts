@@ -67,11 +67,11 @@ describe.each(WAYS)('the order of %s', (_, solve) => {
   });
 
   it(
-    'holds nothing up for a task that has failed',
+    'reports a task that has failed in its turn',
     marbles(({ cold, expectObservable }) => {
       const deadLetters = new Subject<unknown>();
       const source = cold<string>('axc|', TASKS);
-      expectObservable(deadLetters).toBe('---l', { l: expect.objectContaining({ task: 'x2', attempts: 2 }) });
+      expectObservable(deadLetters).toBe('------l', { l: expect.objectContaining({ task: 'x2', attempts: 2 }) });
       const result$ = solve(source, long, { size: 1 }, { retry, ordered: true, deadLetters });
       expectObservable(result$).toBe('------(ac|)');
     }),

@@ -94,6 +94,8 @@ const SOLVE_DEFAULTS = {
   on: undefined,
   onProgress: undefined,
   onDropped: undefined,
+  onOutcome: undefined,
+  payload: undefined,
 };
 
 describe('defaults', () => {
@@ -181,6 +183,8 @@ describe('good options', () => {
       on: 'gpu',
       onProgress: () => undefined,
       onDropped: () => undefined,
+      onOutcome: () => undefined,
+      payload: () => undefined,
     };
     expect(solve(given)).toStrictEqual(given);
     expect(solve(given).signal).toBe(given.signal);
@@ -235,7 +239,7 @@ const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-olde
 const POOL_NAMES =
   'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onOutcome, payload';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
