@@ -339,7 +339,7 @@ export class Pool<T, R> implements AsyncDisposable {
    *
    * **Cancellation** Leaving the loop (`break`, a throw, `return()`), or aborting `options.signal`, closes the
    * scheduler, drops waiting tasks and aborts running ones. `return()` resolves when the stream is over and the
-   * scheduler's own `return()` has finished.
+   * scheduler's own `return()` has finished, and rejects with what that throws.
    *
    * @param scheduler - where the tasks come from.
    * @param options - options of this stream.

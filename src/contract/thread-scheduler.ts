@@ -1,7 +1,10 @@
 import type { WorkerLike } from './worker-input.js';
 
-/** Makes the tasks of a scheduler that runs in a thread of its own. `data` is what `fromThread` was given. */
-export type MakeTasks<T, D = unknown> = (data: D) => Iterable<T> | AsyncIterable<T>;
+/**
+ * Makes the tasks of a scheduler that runs in a thread of its own. `data` is what `fromThread` was given. `signal` is
+ * aborted when the run needs no more tasks.
+ */
+export type MakeTasks<T, D = unknown> = (data: D, signal: AbortSignal) => Iterable<T> | AsyncIterable<T>;
 
 /** A scheduler as `exposeScheduler` returns it. It carries the types of its tasks and of its data. */
 export interface SchedulerModule<T, D = unknown> {

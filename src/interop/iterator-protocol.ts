@@ -30,7 +30,7 @@ export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
   );
 }
 
-/** An iterator whose `return()` ends a pending `next()`. A stream discards what it has buffered or is fetching then. */
+/** An iterator whose `return()` ends a pending `next()`. */
 export interface InterruptibleIterator<T> extends AsyncIterator<T> {
   readonly returnEndsReads: true;
 }

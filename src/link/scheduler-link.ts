@@ -4,8 +4,8 @@ import type { SchedulerUpFrame } from '../wire/scheduler-frames.js';
 export interface SchedulerThread {
   request(count: number): void;
   /**
-   * Tells the thread to release its scheduler and to exit. It is terminated if it is not gone after `stopTimeout`. Call
-   * this once at most, and not after the scheduler has ended by itself.
+   * Tells the thread to release its scheduler and to exit. It is terminated, with a warning, if it is not gone after
+   * `stopTimeout`. Call this once at most, and not after the scheduler has ended by itself.
    */
   close(): void;
 }

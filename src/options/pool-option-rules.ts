@@ -1,6 +1,7 @@
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment } from '#platform';
 import type { PoolOptions, Rate, Recycle } from '../contract/pool-options.js';
+import { DEFAULT_PATIENCE } from '../runtime/default-patience.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
 import {
   byteCount,
@@ -68,8 +69,8 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   ),
   window: or(windowRule()),
   rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
-  startTimeout: or(milliseconds, 30_000),
-  stopTimeout: or(milliseconds, 5_000),
+  startTimeout: or(milliseconds, DEFAULT_PATIENCE.startTimeout),
+  stopTimeout: or(milliseconds, DEFAULT_PATIENCE.stopTimeout),
   idleTimeout: or(milliseconds, 10_000),
   grace: or(nonNegativeMs, 1_000),
   recycle: or(

@@ -49,6 +49,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   readonly request: FeedRequest;
   /** All tasks are settled and delivered, and the scheduler is gone. */
   hasEnded = false;
+  onReleaseError: FeedHandle['onReleaseError'];
   private readonly pool: FeedPool;
   private readonly ended: (feed: FeedLifecycle) => void;
   private readonly sink: ResultSink;
@@ -249,7 +250,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
 
   /** As in `for await`, an earlier error hides this one. */
   releaseFailed(error: unknown): boolean {
-    if (this.hasEnded || this.isAbandoned) return false;
+    if (this.hasEnded) return false;
+    if (this.isAbandoned) return this.onReleaseError?.(error) ?? false;
     this.sourceFailure ??= { error: asSourceError(error) };
     return true;
   }

@@ -98,6 +98,8 @@ export interface WindowIntake {
 
 /** Controls a feed that a pool is working through. */
 export interface FeedHandle {
+  /** Set by a consumer that leaves and takes what the scheduler throws while it is released. */
+  onReleaseError?: ((error: unknown) => true) | undefined;
   /**
    * Takes no more tasks from the scheduler and finishes those that were taken. `early` says why, if the scheduler has
    * not ended.

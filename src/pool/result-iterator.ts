@@ -74,9 +74,16 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
     });
   }
 
-  /** Cancels all unsettled tasks. Resolves once the scheduler is released. */
+  /** Cancels all unsettled tasks. Resolves once the scheduler is released, or rejects with what it throws then. */
   async return(): Promise<IteratorResult<R, undefined>> {
+    let failure: Ending;
+    if (this.handle && !this.leaveReason)
+      this.handle.onReleaseError = (error) => {
+        failure ??= { error };
+        return true;
+      };
     await this.leave(new DOMException('the consumer left the loop', 'AbortError'));
+    if (failure) throw failure.error;
     return { done: true, value: undefined };
   }
 

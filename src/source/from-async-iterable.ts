@@ -1,9 +1,10 @@
 import type { Subscription } from 'rxjs';
-import { warn } from '#platform';
 import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../contract/source.js';
 import { endsReads, iteratorFrom, readStep } from '../interop/iterator-protocol.js';
 import { readFor } from '../interop/pause.js';
 import { rxjsClock } from '../runtime/clocks.js';
+import { DEFAULT_PATIENCE } from '../runtime/default-patience.js';
+import { warnOfStuckScheduler } from '../runtime/stuck-scheduler.js';
 import { failedSource } from './failed-source.js';
 import { readOnce } from './refuse-second-read.js';
 import { reportReleaseError } from './release-error.js';
@@ -18,20 +19,37 @@ import { reportReleaseError } from './release-error.js';
  * ignored. The wait for both ends after `stopTimeout`, with a warning.
  */
 export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> {
+  return fromReading(() => ({ iterator: iteratorFrom(iterable[Symbol.asyncIterator]()) }));
+}
+
+/** An iterator that is being read. */
+export interface Reading<T> {
+  readonly iterator: AsyncIterator<T>;
+  /** For a stream, which reads ahead: it fetches nothing new, and the iterator ends after what it has or is fetching. */
+  readonly drain?: (() => void) | undefined;
+}
+
+/** Like `fromAsyncIterable`. `open` gets a function for the values that a stream has taken and nobody will read. */
+export function fromReading<T>(open: (drop: (values: T[]) => void) => Reading<T>): OpenSource<T> {
   return (sink, patience = {}) => {
     try {
-      const iterator = iteratorFrom(iterable[Symbol.asyncIterator]());
-      return readOnce(iterator, () => new AsyncIteratorSource(iterator, sink, patience));
+      const reading = open((values) => source.drop(values));
+      const source = readOnce(reading.iterator, () => new AsyncIteratorSource(reading, sink, patience));
+      return source;
     } catch (error) {
       return failedSource(sink, error);
     }
   };
 }
 
+/** A stream that is closed when the time of its drain is over gets so many ms for that. */
+const CLOSING_MS = 100;
+
 class AsyncIteratorSource<T> implements Source {
   dropped = 0;
   released: Promise<void> | undefined;
   private readonly iterator: AsyncIterator<T>;
+  private readonly drainStream: Reading<T>['drain'];
   private readonly sink: SourceSink<T>;
   private readonly stage: Stage | undefined;
   private readonly stopTimeout: number;
@@ -42,11 +60,12 @@ class AsyncIteratorSource<T> implements Source {
   private credits = 0;
   private endWait: (() => void) | undefined;
 
-  constructor(iterator: AsyncIterator<T>, sink: SourceSink<T>, patience: Partial<SourceStartOptions>) {
+  constructor({ iterator, drain }: Reading<T>, sink: SourceSink<T>, patience: Partial<SourceStartOptions>) {
     this.iterator = iterator;
+    this.drainStream = drain;
     this.sink = sink;
     this.stage = patience.stage;
-    this.stopTimeout = patience.stopTimeout ?? 5_000;
+    this.stopTimeout = patience.stopTimeout ?? DEFAULT_PATIENCE.stopTimeout;
     this.canInterrupt = endsReads(iterator);
   }
 
@@ -62,6 +81,11 @@ class AsyncIteratorSource<T> implements Source {
   }
 
   drain(): boolean {
+    if (this.phase === 'open' && this.drainStream) {
+      this.beginWait(CLOSING_MS);
+      this.drainStream();
+      return true;
+    }
     if (this.phase !== 'open' || !this.pending || this.canInterrupt) return false;
     this.phase = 'draining';
     this.beginWait();
@@ -75,9 +99,14 @@ class AsyncIteratorSource<T> implements Source {
     if (!this.pending || this.canInterrupt) void this.release();
   }
 
-  private beginWait(): void {
+  drop(values: T[]): void {
+    this.dropped += values.length;
+    if (values.length > 0) this.stage?.drop?.(values);
+  }
+
+  private beginWait(more = 0): void {
     this.released ??= new Promise((resolve) => {
-      const timer: Subscription = rxjsClock.schedule(() => this.giveUpWaiting(), this.stopTimeout);
+      const timer: Subscription = rxjsClock.schedule(() => this.giveUpWaiting(), this.stopTimeout + more);
       this.endWait = () => {
         timer.unsubscribe();
         resolve();
@@ -87,10 +116,7 @@ class AsyncIteratorSource<T> implements Source {
 
   private giveUpWaiting(): void {
     const what = this.pending ? 'answered its last read' : 'finished its return() or finally';
-    warn(
-      `a scheduler has not ${what} ${this.stopTimeout} ms (stopTimeout) after it was told to stop, and is not waited for any longer. ` +
-        'Write it as (from, signal) => …, and pass the signal to what it waits for',
-    );
+    warnOfStuckScheduler(what, this.stopTimeout, 'from');
     this.endWait?.();
     // Some iterators end a read only by that. A generator queues it behind the read.
     if (this.pending && !this.canInterrupt) void this.release();
@@ -123,8 +149,7 @@ class AsyncIteratorSource<T> implements Source {
     if (step.done) return this.finish(() => this.sink.end());
     this.pending = false;
     if (this.phase === 'closed') {
-      this.dropped++;
-      this.stage?.drop?.([step.value]);
+      this.drop([step.value]);
       if (!this.canInterrupt) void this.release();
       return;
     }

@@ -12,15 +12,15 @@ import { readOnce } from './refuse-second-read.js';
  * iterator delivers what it has after about 4 ms and continues in a later macrotask.
  *
  * **Cancellation**: `close()` calls `return()` once, unless the iterator has already finished or thrown. An error of
- * `return()` is reported as unhandled, because the sink must not be called any more.
+ * `return()` goes to the stage, because the sink must not be called any more.
  */
 export function fromIterable<T>(iterable: Iterable<T>, env: EventLoop = eventLoop): OpenSource<T> {
-  return (sink) => {
+  return (sink, { stage } = {}) => {
     try {
       const iterator = iteratorFrom(iterable[Symbol.iterator]());
       // No other code can have this iterator, so it need not be remembered.
-      if (isOwn(iterator, iterable)) return new IteratorSource(iterator, sink, env, true);
-      return readOnce(iterator, () => new IteratorSource(iterator, sink, env));
+      if (isOwn(iterator, iterable)) return new IteratorSource(iterator, sink, env, stage, true);
+      return readOnce(iterator, () => new IteratorSource(iterator, sink, env, stage));
     } catch (error) {
       return failedSource(sink, error);
     }

@@ -1,24 +1,24 @@
 import type { OpenSource } from '../contract/source.js';
 import { SourceError } from '../errors/error-classes.js';
 import type { InterruptibleIterator } from '../interop/iterator-protocol.js';
-import { fromAsyncIterable } from './from-async-iterable.js';
+import { fromReading, type Reading } from './from-async-iterable.js';
 import { readOnce } from './refuse-second-read.js';
-
-// biome-ignore lint/suspicious/noExplicitAny: each event has arguments of its own
-type Listener = (...values: any[]) => void;
 
 /** The part of a `Readable` that is used, from `node:stream` or the npm package `readable-stream`. */
 export interface NodeReadable<T> extends AsyncIterable<T> {
   readonly destroyed?: boolean;
   readonly readableObjectMode?: boolean;
-  readonly _readableState?: { readonly ended: boolean; readonly length?: number; readonly autoDestroy?: boolean };
-  readonly readableEnded?: boolean;
-  readonly errored?: unknown;
-  on(event: string, listener: Listener): unknown;
-  removeListener(event: string, listener: Listener): unknown;
-  listenerCount(event: string): number;
-  pause(): unknown;
-  resume(): unknown;
+  /** Absent in `streamx`, whose buffer is left alone. */
+  readonly readableLength?: number;
+  readonly writableLength?: number;
+  readableFlowing?: boolean | null | undefined;
+  readonly _readableState?: { readonly ended: boolean; readonly length?: number };
+  on(event: string, listener: () => void): unknown;
+  removeListener(event: string, listener: () => void): unknown;
+  read(size?: number): T | null;
+  _read(size: number): void;
+  push(chunk: T | null, encoding?: never): boolean;
+  unshift(chunk: T): void;
   destroy(): unknown;
 }
 
@@ -26,95 +26,122 @@ export interface NodeReadable<T> extends AsyncIterable<T> {
  * Reads a Node stream as an async iterable. A stream that is destroyed before its end fails, at any moment and with or
  * without an error.
  *
- * **Cancellation**: `close()` destroys the stream. Errors that it emits afterwards are ignored, because many streams
- * answer `destroy()` with one.
+ * **Cancellation**: a drain reads what the stream has buffered or is fetching, and then destroys it. `close()` destroys
+ * it at once: what it has buffered or pushes later is dropped. Errors that it emits afterwards are ignored, because many
+ * streams answer `destroy()` with one.
  */
 export function fromNodeReadable<T>(stream: NodeReadable<T>): OpenSource<T> {
-  return fromAsyncIterable({
-    [Symbol.asyncIterator]: () => readOnce(stream, () => readableIterator(stream)),
-  });
+  return fromReading((drop) => readOnce(stream, () => readingOf(stream, drop)));
 }
 
-const ignoreError = (): void => undefined;
+const ignore = (): void => undefined;
 
-function readableIterator<T>(stream: NodeReadable<T>): InterruptibleIterator<T> {
+function readingOf<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): Reading<T> {
   // Node's iterator handles errors only after its first next(). Until then, an error would end the process.
-  stream.on('error', ignoreError);
+  stream.on('error', ignore);
+  const hasBuffer = stream.readableLength !== undefined;
+  if (hasBuffer && !stream.readableObjectMode) keepChunksApart(stream);
+  const own = stream[Symbol.asyncIterator]();
   let isLeft = false;
-  const reading = { end: (): void => undefined };
-  // A stream with a listener for `readable` emits no `data` by itself.
-  const hasChunks = stream.readableObjectMode === false && stream.listenerCount('readable') === 0;
-  const iterator = hasChunks ? chunksOf(stream, reading) : stream[Symbol.asyncIterator]();
+  let isIdle: (() => boolean) | undefined;
   const removeListeners = (): void => {
-    stream.removeListener('error', ignoreError);
+    stream.removeListener('error', ignore);
     stream.removeListener('close', removeListeners);
   };
   // A destroyed stream may emit an error until it is closed.
   stream.on('close', removeListeners);
-  return {
+  const leave = (): void => {
+    if (isLeft) return;
+    isLeft = true;
+    const rest = hasBuffer ? takeBuffer(stream, drop) : [];
+    stream.destroy();
+    drop(rest);
+  };
+  const leaveIfEmpty = (): void => {
+    if (isIdle?.() && !stream.readableLength && !stream.destroyed) leave();
+  };
+  const iterator: InterruptibleIterator<T> = {
     returnEndsReads: true,
     async next() {
-      let isOver = true;
+      leaveIfEmpty();
       try {
-        const step = await iterator.next();
-        if (step.done && endedEarly(stream)) throw new SourceError('the Node stream was destroyed before its end');
-        isOver = step.done === true;
-        return step;
-      } finally {
-        if (isOver && !isLeft) removeListeners();
+        const step = await own.next();
+        if (!step.done) return step;
+        if (endedEarly(stream)) throw new SourceError('the Node stream was destroyed before its end');
+      } catch (error) {
+        if (!isLeft) {
+          leave();
+          throw error;
+        }
       }
+      if (!isLeft) removeListeners();
+      return { done: true, value: undefined };
     },
     async return() {
       // The iterator's return() is not enough: it waits for a pending next(), and does nothing before the first one.
-      isLeft = true;
-      stream.destroy();
-      reading.end();
-      await iterator.return?.();
+      leave();
+      await own.return?.();
       return { done: true, value: undefined };
     },
   };
+  const drain = (): void => {
+    isIdle = stopFetching(stream, drop, leaveIfEmpty);
+    leaveIfEmpty();
+  };
+  return { iterator, drain: hasBuffer ? drain : undefined };
 }
 
-/** Reads a stream of bytes or text by its `data` events, because `read()` joins all chunks that wait in its buffer. */
-async function* chunksOf<T>(stream: NodeReadable<T>, reading: { end(): void }): AsyncGenerator<T, void> {
-  const chunks: T[] = [];
-  let failure: { readonly error: unknown } | undefined = stream.errored ? { error: stream.errored } : undefined;
-  let isOver = stream.readableEnded === true || stream.destroyed === true;
-  let wake = (): void => undefined;
-  const end = (): void => {
-    isOver = true;
-    wake();
-  };
-  reading.end = end;
-  const listeners = Object.entries({
-    data(chunk: T) {
-      chunks.push(chunk);
-      stream.pause();
-      wake();
-    },
-    error(error: unknown) {
-      failure = { error };
-      end();
-    },
-    end,
-    close: end,
-  });
-  for (const [event, listener] of listeners) stream.on(event, listener);
-  try {
-    while (chunks.length > 0 || !isOver) {
-      if (chunks.length > 0) yield chunks.shift() as T;
-      else
-        await new Promise<void>((resolve) => {
-          wake = resolve;
-          stream.resume();
-        });
+/** `read()` joins all bytes or text that wait in the buffer, unless the stream is flowing. */
+function keepChunksApart<T>(stream: NodeReadable<T>): void {
+  const { read } = stream;
+  stream.read = (size) => {
+    const { readableFlowing } = stream;
+    if (size !== undefined || readableFlowing) return read.call(stream, size);
+    stream.readableFlowing = true;
+    try {
+      return read.call(stream);
+    } finally {
+      stream.readableFlowing = readableFlowing;
     }
-    if (failure) throw failure.error;
-  } finally {
-    for (const [event, listener] of listeners) stream.removeListener(event, listener);
-    // As Node's own iterator does.
-    if (stream._readableState?.autoDestroy !== false) stream.destroy();
-  }
+  };
+}
+
+/**
+ * Keeps a stream from fetching more. Node has no call for that: each `read()` refills the buffer, and `push()` discards
+ * its chunk after `destroy()`. So this replaces the two methods by which a stream talks to its source.
+ *
+ * @returns whether the last fetch has been answered. `changed` is called when that may have happened.
+ */
+function stopFetching<T>(stream: NodeReadable<T>, drop: (values: T[]) => void, changed: () => void): () => boolean {
+  const { _read, push } = stream;
+  const isTransform = '_transform' in stream;
+  let isAnswered = isTransform;
+  // A Transform first passes on what was written to it. A pipe writes more at each `drain` event.
+  let hasWrites = isTransform;
+  if (isTransform) stream.on('drain', () => (hasWrites = false));
+  const isWriting = (): boolean => (hasWrites &&= stream.writableLength !== 0);
+  stream._read = (size) => {
+    // Node asks again only after it has got an answer.
+    isAnswered = true;
+    if (isWriting()) _read.call(stream, size);
+    queueMicrotask(changed);
+  };
+  stream.push = (chunk, encoding) => {
+    if (!stream.destroyed) push.call(stream, chunk, encoding);
+    else if (chunk !== null) drop([chunk]);
+    return false;
+  };
+  return () => isAnswered && !isWriting();
+}
+
+/** Returns the chunks in the buffer of a stream that is about to be destroyed. Later ones go to `drop`. */
+function takeBuffer<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): T[] {
+  stopFetching(stream, drop, ignore);
+  const chunks: T[] = [];
+  for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
+  // With an empty buffer it might emit `end`, as if all had been solved.
+  if (chunks.length > 0) stream.unshift(chunks[0] as T);
+  return chunks;
 }
 
 // Node itself rejects, but `readable-stream` 3, still common, ends without an error. `ended` means that all data is in

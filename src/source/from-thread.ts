@@ -12,6 +12,7 @@ import { SourceError } from '../errors/error-classes.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../link/scheduler-link.js';
 import { type CheckedThread, checkThread } from '../options/check-scheduler-thread.js';
 import { cloneOption } from '../options/clone-option.js';
+import { DEFAULT_PATIENCE } from '../runtime/default-patience.js';
 import { failedSource } from './failed-source.js';
 import { ThreadSource } from './thread-source.js';
 
@@ -22,8 +23,6 @@ export type StartScheduler = (
   patience: SourceStartOptions,
   events: SchedulerThreadEvents,
 ) => SchedulerThread;
-
-const DEFAULT_PATIENCE: SourceStartOptions = { startTimeout: 30_000, stopTimeout: 5_000 };
 
 /**
  * Runs a scheduler in a thread of its own. Use it for a scheduler that takes much computing time and would block your
@@ -38,9 +37,10 @@ const DEFAULT_PATIENCE: SourceStartOptions = { startTimeout: 30_000, stopTimeout
  * **Backpressure** The scheduler is asked for no more tasks than there is room for, like an iterable on your thread.
  * Tasks are cloned and sent in batches.
  *
- * **Cancellation** When the run needs no more tasks, the iterator's `return()` is called once and awaited, then the
- * thread ends. If this takes longer than the pool's `stopTimeout`, the thread is terminated. Tasks that were sent but
- * not yet received are dropped. The run ends only after the thread has ended.
+ * **Cancellation** When the run needs no more tasks, the signal of `tasks` is aborted. The iterator's `return()` is
+ * called once and awaited, then the thread ends. If this takes longer than the pool's `stopTimeout`, the thread is
+ * terminated, with a warning. A drain finishes the tasks that the thread has taken; otherwise they go to `onDropped`.
+ * The run ends only after the thread has ended.
  *
  * **Errors** The run ends with a `SourceError` that has the original error as its `cause`, after the tasks that were
  * received before are finished. This happens if

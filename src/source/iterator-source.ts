@@ -1,9 +1,9 @@
 import { emptyArray } from '../collections/empty-array.js';
-import type { EventLoop, Source, SourceSink } from '../contract/source.js';
+import type { EventLoop, Source, SourceSink, Stage } from '../contract/source.js';
 import { stepOf } from '../interop/iterator-protocol.js';
 import { TimeSlice } from '../runtime/time-slice.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../wire/estimate-bytes.js';
-import { reportUnhandled } from './report-unhandled.js';
+import { reportReleaseError } from './release-error.js';
 
 /** Why a round of pulling ended. */
 type Stop = 'no credit' | 'larger task' | 'turn over' | 'finished' | 'threw' | 'closed';
@@ -19,6 +19,7 @@ export class IteratorSource<T> implements Source {
   private next: Iterator<T>['next'] | undefined;
   private readonly sink: SourceSink<T>;
   private readonly env: EventLoop;
+  private readonly stage: Stage | undefined;
   private readonly isOwn: boolean;
   private readonly turn: TimeSlice;
   /** `spent`: the iterator has finished or thrown, and the sink does not know it yet. */
@@ -34,10 +35,11 @@ export class IteratorSource<T> implements Source {
   private cancelYield: (() => void) | undefined;
 
   /** `isOwn`: a built-in iterator of an array, set or map that no other code uses. */
-  constructor(iterator: Iterator<T>, sink: SourceSink<T>, env: EventLoop, isOwn = false) {
+  constructor(iterator: Iterator<T>, sink: SourceSink<T>, env: EventLoop, stage?: Stage, isOwn = false) {
     this.iterator = iterator;
     this.sink = sink;
     this.env = env;
+    this.stage = stage;
     this.isOwn = isOwn;
     this.turn = new TimeSlice(env);
   }
@@ -160,7 +162,7 @@ export class IteratorSource<T> implements Source {
 
   private onThrow(error: unknown): Stop {
     if (this.phase !== 'open') {
-      reportUnhandled(error);
+      reportReleaseError(this.stage, error);
       return 'closed';
     }
     this.thrown = error;
@@ -171,7 +173,7 @@ export class IteratorSource<T> implements Source {
     try {
       this.iterator.return?.();
     } catch (error) {
-      reportUnhandled(error);
+      reportReleaseError(this.stage, error);
     }
   }
 }

@@ -1,7 +1,7 @@
 import { Observable, type Subscriber } from 'rxjs';
 import type { SourceSink } from '../contract/source.js';
 import { OverflowBuffer, type Pusher } from './overflow-buffer.js';
-import { reportUnhandled } from './report-unhandled.js';
+import { reportReleaseError } from './release-error.js';
 
 /**
  * Subscribes at once to the Observable that `make` returns, and buffers its values until there are credits. An error
@@ -17,7 +17,7 @@ export function openPushed<T>(
     try {
       subscriber?.unsubscribe();
     } catch (error) {
-      reportUnhandled(error);
+      reportReleaseError(policy.stage, error);
     }
   };
   const gate = new OverflowBuffer(sink, { ...policy, stop });

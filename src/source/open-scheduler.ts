@@ -109,7 +109,7 @@ function opener<T>(
     case 'async iterable':
       return fromAsyncIterable(given as AsyncIterable<T>);
     case 'iterable':
-      return (sink, patience) => fromIterable(given as Iterable<T>, patience?.eventLoop)(sink);
+      return (sink, patience) => fromIterable(given as Iterable<T>, patience?.eventLoop)(sink, patience);
     case undefined:
       return undefined;
   }

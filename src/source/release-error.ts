@@ -1,9 +1,8 @@
-import { config } from 'rxjs';
+import { config, throwError } from 'rxjs';
 import { warn } from '#platform';
 import type { Stage } from '../contract/source.js';
 import { describeThrown } from '../errors/describe-thrown.js';
 import { isAbortError } from '../interop/abort-listeners.js';
-import { reportUnhandled } from './report-unhandled.js';
 
 /**
  * Passes on what a scheduler threw while it was released. If no consumer can receive it any more, it goes to
@@ -12,6 +11,6 @@ import { reportUnhandled } from './report-unhandled.js';
 export function reportReleaseError(stage: Stage | undefined, error: unknown): void {
   // An `AbortError` is how a scheduler obeys its signal.
   if (isAbortError(error) || stage?.releaseFailed?.(error)) return;
-  if (config.onUnhandledError) reportUnhandled(error);
+  if (config.onUnhandledError) throwError(() => error).subscribe();
   else warn(`a scheduler threw ${describeThrown(error)} while it was closed`);
 }

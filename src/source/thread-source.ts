@@ -44,7 +44,7 @@ export class ThreadSource<T> implements Source {
 
   /** The thread sends what it has taken before it reports its release. */
   drain(): boolean {
-    const hasMore = this.phase === 'ready' && this.owed > 0;
+    const hasMore = this.isOpen && this.owed > 0;
     if (hasMore) this.close();
     this.isDraining = hasMore;
     return hasMore;
@@ -75,7 +75,7 @@ export class ThreadSource<T> implements Source {
 
   private receive(frame: SchedulerUpFrame): void {
     if (frame.type === 'released' && frame.error) reportReleaseError(this.stage, decodeError(frame.error));
-    if (!this.isOpen) return frame.type === 'tasks' ? this.receiveLate(frame.values as T[]) : this.endDrain();
+    if (!this.isOpen) return this.receiveLate(frame);
     if (frame.type === 'ready') this.phase = 'ready';
     else if (frame.type === 'tasks') {
       this.owed -= frame.values.length;
@@ -84,7 +84,10 @@ export class ThreadSource<T> implements Source {
     this.reportChange();
   }
 
-  private receiveLate(tasks: T[]): void {
+  private receiveLate(frame: SchedulerUpFrame): void {
+    if (frame.type === 'ready') return;
+    if (frame.type !== 'tasks') return this.endDrain();
+    const tasks = frame.values as T[];
     if (this.isDraining) return this.sink.next(tasks);
     this.dropped += tasks.length;
     this.stage?.drop?.(tasks);

@@ -61,18 +61,16 @@ function hangsOn(): { scheduler: () => Iterable<Deed>; returns: () => number } {
   return { scheduler, returns: () => returns };
 }
 
-it('reports what its return() throws when it is drained, and completes all the same', async () => {
-  const unhandled = reportsUnhandled();
+it('fails with what its return() throws when it is drained, after all results', async () => {
   const { scheduler, returns } = hangsOn();
   const pool$ = workerPool<Deed, unknown>({ scheduler, worker: anyWorker, size: 2, queueCapacity: 8 });
   const ended = report(pool$);
   await until(pool$.status$, ({ done }) => done > 0);
   pool$.drain();
   const { results, failure, status } = await ended;
-  expect(failure).toBeUndefined();
+  expect(failure?.error).toMatchObject({ name: 'SourceError', cause: { message: 'no return' } });
   expect(results).toHaveLength(status.pulled);
   expect(returns()).toBe(1);
-  expect(await unhandled(1)).toMatchObject([{ message: 'no return' }]);
 });
 
 it('reports what its return() throws when the subscriber leaves, and everybody goes', async () => {
@@ -86,7 +84,6 @@ it('reports what its return() throws when the subscriber leaves, and everybody g
 });
 
 it('tells of the task when that failed first, whatever return() throws', async () => {
-  const unhandled = reportsUnhandled();
   let returns = 0;
   const { failure } = await mission(() => ({
     [Symbol.iterator]: () => ({
@@ -99,7 +96,6 @@ it('tells of the task when that failed first, whatever return() throws', async (
   }));
   expect(failure?.error).toMatchObject({ name: 'TaskError', cause: { message: 'the task' } });
   expect(returns).toBe(1);
-  expect(await unhandled(1)).toMatchObject([{ message: 'no return' }]);
 });
 
 it('reports what an async return() rejects with', async () => {

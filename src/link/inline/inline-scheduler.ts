@@ -1,6 +1,7 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { captureContext } from '#platform';
 import type { MakeTasks } from '../../contract/thread-scheduler.js';
+import { warnOfStuckScheduler } from '../../runtime/stuck-scheduler.js';
 import { detach, snapshot } from '../../wire/pack-values.js';
 import { readSchedulerFrame, type SchedulerDownFrame } from '../../wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../../worker/scheduler/scheduler-runtime.js';
@@ -48,7 +49,10 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
     request: (count) => send({ type: 'request', count }),
     close() {
       send({ type: 'close' });
-      stopTimer = clock.schedule(gone, stopTimeout);
+      stopTimer = clock.schedule(() => {
+        warnOfStuckScheduler('ended its thread', stopTimeout, 'data');
+        gone();
+      }, stopTimeout);
     },
   };
 }

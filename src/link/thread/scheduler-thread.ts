@@ -1,6 +1,7 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import type { SourceStartOptions } from '../../contract/source.js';
 import type { WorkerSource } from '../../runtime/platform-types.js';
+import { warnOfStuckScheduler } from '../../runtime/stuck-scheduler.js';
 import { pack } from '../../wire/pack-values.js';
 import { readSchedulerFrame, type SchedulerDownFrame } from '../../wire/scheduler-frames.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
@@ -51,7 +52,10 @@ export function schedulerThread(config: SchedulerThreadConfig, events: Scheduler
       // A thread without its port has not started the scheduler.
       if (!handle.hasPort) return void handle.terminate();
       handle.post({ type: 'close' });
-      stopTimer = clock.schedule(() => void handle.terminate(), stopTimeout);
+      stopTimer = clock.schedule(() => {
+        warnOfStuckScheduler('ended its thread', stopTimeout, 'data');
+        void handle.terminate();
+      }, stopTimeout);
     },
   };
 }

@@ -12,7 +12,8 @@ import { exposeRole, requireFunction } from './expose-role.js';
  *
  * **Backpressure** The pool asks the iterator for exactly as many tasks as it has room for. The tasks travel in batches.
  *
- * **Cancellation** When the run needs no more tasks, the iterator's `return()` (the `finally` of a generator) is called once and awaited. Then the thread ends.
+ * **Cancellation** When the run needs no more tasks, the signal that `tasks` gets after the data is aborted. Pass it to what the scheduler waits for.
+ * The iterator's `return()` (the `finally` of a generator) is called once and awaited. Then the thread ends.
  * The scheduler notices the end between two tasks, after at most a few milliseconds of uninterrupted work. It cannot notice it inside `next()`.
  *
  * @typeParam T - the task: any value that can be cloned, or a value given to `transfer`.

@@ -36,6 +36,7 @@ export class SchedulerRuntime {
   private readonly data: unknown;
   private readonly env: SchedulerEnv;
   private readonly writer: ValueWriter;
+  private readonly stopper = new AbortController();
 
   constructor(make: MakeTasks<unknown, never>, data: unknown, env: SchedulerEnv) {
     this.make = make;
@@ -47,7 +48,9 @@ export class SchedulerRuntime {
   /** Calls `tasks`, then reports `ready`. The first task is pulled only after a request. */
   start(): void {
     try {
-      this.puller = this.open(this.make(this.data as never));
+      // In `rows(table, pageSize = 100)` the second parameter means something else.
+      const signal = this.make.length > 1 ? this.stopper.signal : undefined;
+      this.puller = this.open(this.make(this.data as never, signal as AbortSignal));
     } catch (thrown) {
       return this.leave('ended', { thrown });
     }
@@ -99,6 +102,7 @@ export class SchedulerRuntime {
   private close(released: (failure: Failure) => void): void {
     this.phase = 'closing';
     this.puller?.release(released);
+    this.stopper.abort();
   }
 
   private leave(type: 'ended' | 'released', failure: Failure): void {

@@ -1,6 +1,7 @@
 import { EventEmitter, on } from 'node:events';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import {
   fromDemand,
   fromThread,
@@ -105,6 +106,15 @@ describe('a drain', () => {
     },
   );
 
+  it('finishes what a thread takes while it starts', async () => {
+    const { handedOut, schedulers } = forgetful(150);
+    const { pool$, run, dropped } = mission(schedulers.fromThread);
+    pool$.drain();
+    await settle();
+    expect([run.values, run.ending, dropped]).toEqual([[0], 'complete', []]);
+    expect(handedOut).toEqual([0]);
+  });
+
   it('finishes a page that is longer than the demand', async () => {
     const scheduler = fromDemand((demand$) =>
       demand$.pipe(
@@ -196,6 +206,28 @@ describe('a scheduler function', () => {
     expect(run.ending).toEqual(ending === 'drain' ? 'complete' : expect.any(DOMException));
   });
 
+  it.each(['drain', 'terminate'] as const)('of fromThread is told by its signal of %s', async (ending) => {
+    const { pool$, run } = mission(fromThread(exposeScheduler(idle), 0));
+    await settle();
+    void pool$[ending]();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(run.ending).toEqual(ending === 'drain' ? 'complete' : expect.any(DOMException));
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  it('of fromThread that takes no signal keeps its defaults, and is named in a warning', async () => {
+    async function* deaf(_: unknown, first: unknown = 7) {
+      yield first as number;
+      await new Promise(() => undefined);
+    }
+    const { pool$, run } = mission(fromThread(exposeScheduler(deaf)));
+    await settle();
+    pool$.drain();
+    await settle();
+    expect([run.values, run.ending]).toEqual([[7], 'complete']);
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('(data, signal)'), expect.anything()]]);
+  });
+
   it('of pullFrom is told too', async () => {
     collect(
       pullFrom(idle).pipe(
@@ -253,18 +285,44 @@ describe('a scheduler is closed', () => {
     expect(warnings).not.toHaveBeenCalled();
   });
 
-  it('and what it throws then errors a drain, but hides no other error', async () => {
-    const throwing = () => cursor(100, () => JSON.parse('')).scheduler;
-    const [drained, terminated] = [mission(throwing), mission(throwing)];
-    drained.pool$.drain();
-    await settle(terminated.pool$.terminate('enough'));
-    expect([drained.run.ending, terminated.run.ending]).toEqual([expect.any(SourceError), 'enough']);
-  });
+  const fail = () => JSON.parse('');
+  const endless = (): Iterable<number> => ({ [Symbol.iterator]: () => ({ next: () => ({ value: 1 }), return: fail }) });
 
-  it('and what it throws after unsubscribing is a warning', async () => {
-    collect(pullFrom(cursor(100, () => JSON.parse('')).scheduler).pipe(take(1)));
-    await settle();
-    expect(warnings.mock.calls).toEqual([[expect.stringContaining('SyntaxError'), expect.anything()]]);
+  describe.each<[string, Scheduler<number>]>([
+    ['an async iterator', () => cursor(100, fail).scheduler],
+    ['an iterator', endless],
+    ['a thread', fromThread(exposeScheduler(endless))],
+    [
+      'an Observable',
+      new Observable((out) => {
+        out.next(1);
+        return fail;
+      }),
+    ],
+  ])('and what %s throws then', (_, throwing) => {
+    it('errors a drain, but hides no other error', async () => {
+      const [drained, terminated] = [mission(throwing), mission(throwing)];
+      await vi.advanceTimersByTimeAsync(50);
+      drained.pool$.drain();
+      await settle(terminated.pool$.terminate('enough'));
+      expect([drained.run.ending, terminated.run.ending]).toEqual([expect.any(SourceError), 'enough']);
+    });
+
+    it('is a warning after unsubscribing', async () => {
+      collect(workerPool({ scheduler: throwing, worker, size: 1 }).pipe(take(1)));
+      await settle();
+      expect(warnings.mock.calls).toEqual([[expect.stringContaining('SyntaxError'), expect.anything()]]);
+    });
+
+    it('is thrown at a loop that breaks', async () => {
+      const pool = openPool<number, number>(worker, { size: 1 });
+      const loop = async () => {
+        for await (const _ of pool.iterate(throwing)) break;
+      };
+      await settle(expect(loop()).rejects.toThrow('JSON'));
+      await settle(pool.close());
+      expect(warnings).not.toHaveBeenCalled();
+    });
   });
 
   it('without an uncaught error if one signal has ended it and the run', async () => {
@@ -281,16 +339,135 @@ describe('a scheduler is closed', () => {
   });
 });
 
-it.each([undefined, 'utf8' as const])(
-  'the chunks of a Node stream stay apart, with the encoding %s',
-  async (encoding) => {
+it.each([
+  [undefined, 'close'],
+  ['utf8', 'close'],
+  [undefined, 'readable'],
+  ['utf8', 'readable'],
+] as const)(
+  'the chunks of a Node stream stay apart, with the encoding %s and a listener for %s',
+  async (encoding, event) => {
     vi.useRealTimers();
-    const stream = new Readable({ ...(encoding && { encoding }), read() {} });
+    const stream = new Readable({ ...(encoding && { encoding }), read() {} }).on(event, () => undefined);
     const lines = [...counted(300)].map(String);
     for (const line of [...lines, null]) stream.push(line);
     expect((await lastValueFrom(pullFrom(stream).pipe(toArray()))).map(String)).toEqual(lines);
   },
 );
+
+describe('a stream that reads ahead', () => {
+  beforeEach(() => void vi.useRealTimers());
+
+  /** Ends a run over a stream after its fifth result. A fetch takes a turn of the event loop. */
+  async function ended(make: Make, ending: 'drain' | 'terminate', stopTimeout = 60_000) {
+    const taken: number[] = [];
+    const page = (count: number) => Array.from({ length: count }, () => taken.push(taken.length) - 1);
+    const scheduler = make((count) => setImmediate(page(count)), page);
+    const { pool$, run, dropped } = mission(scheduler, {
+      worker: inlineWorker((n: number) => setImmediate(n)),
+      stopTimeout,
+    });
+    await lastValueFrom(pool$.pipe(take(5)));
+    void pool$[ending]();
+    await waitUntil(() => run.ending);
+    return { taken, run, dropped, status: latest(pool$.status$) };
+  }
+
+  type Pop = (count: number) => Promise<number[]>;
+  type Make = (pop: Pop, popNow: (count: number) => number[]) => Scheduler<number>;
+  async function* oneByOne(pop: Pop) {
+    for (;;) yield* await pop(1);
+  }
+  const NODE: [string, Make][] = [
+    ['Readable.from', (pop) => Readable.from(oneByOne(pop))],
+    ['Readable.from with a long buffer', (pop) => Readable.from(oneByOne(pop), { highWaterMark: 16 })],
+    [
+      'a Readable of pages',
+      (pop) =>
+        new Readable({
+          objectMode: true,
+          async read() {
+            for (const task of await pop(5)) this.push(task);
+          },
+        }),
+    ],
+    [
+      'a PassThrough with writes that wait',
+      (_, popNow) => {
+        const stream = new PassThrough({ objectMode: true });
+        for (const task of popNow(80)) stream.write(task);
+        return stream;
+      },
+    ],
+  ];
+  const pulling =
+    (count: number, highWaterMark: number): Make =>
+    (pop) =>
+      new ReadableStream(
+        {
+          async pull(controller) {
+            for (const task of await pop(count)) controller.enqueue(task);
+          },
+        },
+        { highWaterMark },
+      );
+
+  it.each<[string, Make]>([
+    ...NODE,
+    ['a web stream', pulling(1, 1)],
+    ['a web stream without a queue', pulling(1, 0)],
+    ['a web stream of pages', pulling(20, 30)],
+  ])('is finished by a drain: %s', async (_, make) => {
+    const { taken, run, dropped } = await ended(make, 'drain');
+    expect([run.values, run.ending, dropped]).toEqual([taken, 'complete', []]);
+    expect(taken.length).toBeLessThan(100);
+  });
+
+  it.each(NODE)('hands over at a cancel what it has taken: %s', async (_, make) => {
+    const { taken, dropped, status } = await ended(make, 'terminate');
+    await waitUntil(() => status.pulled + dropped.length >= taken.length);
+    expect(sorted(dropped)).toEqual(taken.slice(status.pulled));
+  });
+
+  const EMITTING: [string, Make][] = [
+    [
+      'Node',
+      (_, popNow) =>
+        new Readable({
+          objectMode: true,
+          read: () => undefined,
+          construct(done) {
+            for (const task of popNow(3000)) this.push(task);
+            done();
+          },
+        }),
+    ],
+    [
+      'web',
+      (_, popNow) =>
+        new ReadableStream({
+          start(controller) {
+            for (const task of popNow(3000)) controller.enqueue(task);
+          },
+        }),
+    ],
+  ];
+
+  it.each(EMITTING)('hands over what a drain has no time for, and counts it: %s', async (_, make) => {
+    const { taken, run, dropped, status } = await ended(make, 'drain', 1);
+    expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([taken, 'complete']);
+    expect(status.dropped).toBeGreaterThan(0);
+    expect(status.dropped).toBe(dropped.length);
+  });
+
+  it('emits no end if its last chunks are dropped', async () => {
+    const stream = new Readable({ objectMode: true, destroy: (_, done) => void setImmediate().then(() => done(null)) });
+    for (const task of [...counted(100), null]) stream.push(task);
+    await ended(() => stream, 'terminate');
+    await waitUntil(() => stream.closed);
+    expect(stream.readableEnded).toBe(false);
+  });
+});
 
 describe('close', () => {
   it("with waiting: 'cancel' finishes only what runs", async () => {

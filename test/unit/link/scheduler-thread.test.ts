@@ -8,7 +8,7 @@ import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/wire/sch
 import type { Packed } from '../../../src/wire/value-format.js';
 
 /** The thread of the current test. It does nothing by itself. */
-const fake = vi.hoisted(() => ({ current: undefined as FakeThread | undefined }));
+const fake = vi.hoisted(() => ({ current: undefined as FakeThread | undefined, warnings: [] as string[] }));
 
 class FakeThread {
   readonly posted: SchedulerDownFrame[] = [];
@@ -58,6 +58,7 @@ vi.mock('../../../src/runtime/threads-js/spawn-control.js', () => ({
 }));
 
 vi.mock('#platform', () => ({
+  warn: (message: string) => fake.warnings.push(message),
   afterThreadPoolWork: (then: () => void) => then(),
   startThread: (_source: unknown, _options: unknown, events: ThreadEvents) => {
     const { current } = fake;
@@ -152,7 +153,9 @@ describe('closing the thread of a scheduler', () => {
     expect(thread.posted).toEqual([{ type: 'close' }]);
     thread.pass(99);
     expect(thread.posted).toHaveLength(1);
+    fake.warnings.length = 0;
     thread.pass(1);
+    expect(fake.warnings).toEqual([expect.stringContaining('(data, signal)')]);
     expect(thread.posted.at(-1)).toEqual({ type: 'exit' });
     expect(thread.terminations).toBe(0);
     thread.pass(250);
