@@ -36,7 +36,7 @@ const ROOMS = {
   otel: { uses: ['errors', 'options', 'pool', 'runtime'], knows: [] },
   plugin: { uses: ['options', 'runtime'], knows: [] },
   journal: {
-    uses: ['errors', 'collections', 'interop', 'wire', 'options', 'pool'],
+    uses: ['errors', 'collections', 'interop', 'wire', 'options', 'pool', 'runtime'],
     knows: ['results'],
   },
   nats: {

@@ -296,7 +296,7 @@ describe('a stream that could not go on is refused at once:', () => {
   it.each<[object, RegExp]>([
     [{ replay: 'all' }, /replay must be one of none, results: got "all"/],
     [{ syncMs: 0 }, /syncMs must be a number of milliseconds above 0/],
-    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, syncMs, name/],
+    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, repeatedIds, syncMs, name/],
   ])('%o', (options, message) => {
     expect(() => fileJournal('x', options)).toThrow(message);
   });
@@ -397,7 +397,7 @@ describe('what the consumer has taken is written down', () => {
 it('two tasks with one id end the run with an error that names it', async () => {
   const { run } = job({ scheduler: ['a', 'b', 'a', 'c'], id: String });
   const { error, results } = await run();
-  expect(String(error)).toMatch(/^JournalError: two tasks have the id "a": each task needs its own/);
+  expect(String(error)).toMatch(/^JournalError: two tasks have the id "a": give each task its own/);
   expect(results).toEqual(['a!', 'b!']);
 });
 

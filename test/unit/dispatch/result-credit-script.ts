@@ -60,7 +60,9 @@ export class Run {
       },
       parts: (_, task, values) => push(task, values),
     };
-    this.sink = order ? orderedSink(all, { consumed: () => expect.unreachable('nothing is taken at once') }) : all;
+    this.sink = order
+      ? orderedSink(all, { consumed: () => expect.unreachable('nothing is taken at once'), waiting: () => undefined })
+      : all;
     this.concurrency = concurrency;
     this.capacity = resultCapacity;
     this.planning = new Planning({ concurrency, batch });

@@ -25,7 +25,7 @@ it('results wait for the disk in their order, and do not count as taken until th
     close: (done) => done(),
   };
   const got: unknown[] = [];
-  const events = { consumed: vi.fn(), fatal: vi.fn(), failed: vi.fn(), drained: vi.fn() };
+  const events = { consumed: vi.fn(), waiting: vi.fn(), fatal: vi.fn(), failed: vi.fn(), drained: vi.fn() };
   const consumer = { closed: false, next: (value: unknown) => void got.push(value) };
   const sink = new JournalSink(
     run,
