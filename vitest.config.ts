@@ -10,12 +10,12 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
 export const alias = [
   { find: /^rearguard$/, replacement: at('src/index.ts') },
   { find: /^rearguard\/(\w+)$/, replacement: at('src/$1.ts') },
-  { find: /^#platform$/, replacement: at('src/runtime/node/node-main.ts') },
-  { find: /^#node-option-rules$/, replacement: at('src/options/node-option-rules.ts') },
-  { find: /^#inline$/, replacement: at('src/link/inline/eager-inline.ts') },
-  { find: /^#opentelemetry$/, replacement: at('src/otel/installed-api.ts') },
-  { find: /^#nats-client$/, replacement: at('src/nats/client/installed-client.ts') },
-  { find: /^#worker-platform$/, replacement: at('src/runtime/node/node-worker.ts') },
+  { find: /^#platform$/, replacement: at('src/platform/node/node-main.ts') },
+  { find: /^#node-option-rules$/, replacement: at('src/pool/options/node-option-rules.ts') },
+  { find: /^#inline$/, replacement: at('src/crew/link/inline/eager-inline.ts') },
+  { find: /^#opentelemetry$/, replacement: at('src/addons/monitor/otel/installed-api.ts') },
+  { find: /^#nats-client$/, replacement: at('src/addons/nats/client/installed-client.ts') },
+  { find: /^#worker-platform$/, replacement: at('src/platform/node/node-worker.ts') },
   // The build makes these files.
   { find: /^#report-page$/, replacement: at('dist/report/page.js') },
   { find: /^#threads-js\/(.+)$/, replacement: at('dist/threads-js/$1.js') },

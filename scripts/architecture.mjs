@@ -30,12 +30,12 @@ const options = await extractDepcruiseOptions('./scripts/architecture-rules.cjs'
 const tsConfig = extractTSConfig(options.tsConfig.fileName);
 /** The import aliases of tsconfig.json. */
 const alias = {
-  '#platform': resolve('src/runtime/node/node-main.ts'),
-  '#worker-platform': resolve('src/runtime/node/node-worker.ts'),
-  '#node-option-rules': resolve('src/options/node-option-rules.ts'),
-  '#inline': resolve('src/link/inline/eager-inline.ts'),
-  '#opentelemetry': resolve('src/otel/installed-api.ts'),
-  '#nats-client': resolve('src/nats/client/installed-client.ts'),
+  '#platform': resolve('src/platform/node/node-main.ts'),
+  '#worker-platform': resolve('src/platform/node/node-worker.ts'),
+  '#node-option-rules': resolve('src/pool/options/node-option-rules.ts'),
+  '#inline': resolve('src/crew/link/inline/eager-inline.ts'),
+  '#opentelemetry': resolve('src/addons/monitor/otel/installed-api.ts'),
+  '#nats-client': resolve('src/addons/nats/client/installed-client.ts'),
   '#threads-js': resolve('dist/threads-js'),
   '#report-page': resolve('dist/report/page.js'),
 };

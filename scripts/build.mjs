@@ -78,9 +78,11 @@ const PACKAGE = [
   {
     ...NODE,
     input: {
-      ...sources([...ENTRIES.filter((name) => name !== 'worker'), 'command/rearguard', 'command/rearguard-host']),
-      'peers/opentelemetry': 'src/otel/installed-api.ts',
-      'peers/nats-client': 'src/nats/client/installed-client.ts',
+      ...sources(ENTRIES.filter((name) => name !== 'worker')),
+      'command/rearguard': 'src/addons/command/rearguard.ts',
+      'command/rearguard-host': 'src/addons/command/rearguard-host.ts',
+      'peers/opentelemetry': 'src/addons/monitor/otel/installed-api.ts',
+      'peers/nats-client': 'src/addons/nats/client/installed-client.ts',
     },
     resolve: { alias: { 'cli-cursor': resolve('scripts/bundling/no-cursor.mjs') } },
     plugins: [licences(), builtinsWithoutImport(), partsOfRxjs([licences()]), commonJs()],
@@ -90,7 +92,7 @@ const PACKAGE = [
       // A program starts faster with a few files. The first group is what a command needs to print its help.
       codeSplitting: {
         groups: [
-          { name: 'base', test: /src[\\/](errors[\\/]error-classes|runtime[\\/]node[\\/]option-hints)\.ts$/ },
+          { name: 'base', test: /[\\/](error-classes|option-hints)\.ts$/ },
           { name: 'pool', test: /src[\\/]index\.ts$/ },
           { name: 'report-page', test: /dist[\\/]report[\\/]page\.js$/ },
         ],
@@ -100,7 +102,7 @@ const PACKAGE = [
 
   // Workers share no state with the pool, and start fastest from one file. A worker process loads a second one.
   // These two share no chunk either: Parcel would run it too early.
-  ...[sources(['worker']), { 'process/pool-pipe': 'src/runtime/node/process/pool-pipe.ts' }].map((input) => ({
+  ...[sources(['worker']), { 'process/pool-pipe': 'src/platform/node/process/pool-pipe.ts' }].map((input) => ({
     ...NODE,
     input,
     external: ['./process/pool-pipe.js'],

@@ -5,21 +5,9 @@
  * @group Reference
  */
 
-export type { CloseOptions } from './api/close-options.js';
-export { type DrainOnSignalsOptions, drainOnSignals } from './api/drain-on-signals.js';
-export { type MapAsyncContext, type MapAsyncOptions, mapAsync } from './api/map-async.js';
-export type { NamedPool, NamedSolveOptions } from './api/named-pool.js';
-export { openPool } from './api/open-pool.js';
-export type { HasCrew, Pool, ProfileOptions, TaskOptions } from './api/pool.js';
-export { type PullFromOptions, pullFrom } from './api/pull-from.js';
-export { sharedPool } from './api/shared-pool.js';
-export { solveWith } from './api/solve-with.js';
-export { workerPool } from './api/worker-pool.js';
-export type { WorkerPool } from './api/worker-pool-observable.js';
-export type { PausableObservable } from './compose/pausable-observable.js';
-export type { BatchContext, BatchSolverModule, SolveBatch, WindowOptions } from './contract/batch-solver.js';
-export type { Journal } from './contract/journal.js';
-export type { LogLine } from './contract/log-line.js';
+export type { BatchContext, BatchSolverModule, SolveBatch, WindowOptions } from './base/contract/batch-solver.js';
+export type { Journal } from './base/contract/journal.js';
+export type { LogLine } from './base/contract/log-line.js';
 export type {
   OnlyWithSolvers,
   SolverResult,
@@ -28,8 +16,8 @@ export type {
   SolversOf,
   SolverTask,
   WithSolver,
-} from './contract/named-solvers.js';
-export type { DeadLetter, FailedAttempt, Outcome, OutcomeFacts } from './contract/outcome.js';
+} from './base/contract/named-solvers.js';
+export type { DeadLetter, FailedAttempt, Outcome, OutcomeFacts } from './base/contract/outcome.js';
 export type {
   OpenPoolOptions,
   PayloadOptions,
@@ -42,7 +30,7 @@ export type {
   Retry,
   SolveOptions,
   WorkerPoolOptions,
-} from './contract/pool-options.js';
+} from './base/contract/pool-options.js';
 export type {
   HostDetails,
   Percentiles,
@@ -50,11 +38,11 @@ export type {
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from './contract/pool-status.js';
-export type { Member, MemberState, Quorum } from './contract/quorum.js';
-export type { DemandScheduler, ReadableStreamLike, Scheduler, TaskSource } from './contract/scheduler.js';
-export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './contract/solver.js';
-export type { Overflow } from './contract/source.js';
+} from './base/contract/pool-status.js';
+export type { Member, MemberState, Quorum } from './base/contract/quorum.js';
+export type { DemandScheduler, ReadableStreamLike, Scheduler, TaskSource } from './base/contract/scheduler.js';
+export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './base/contract/solver.js';
+export type { Overflow } from './base/contract/source.js';
 export type {
   DataArgument,
   DataOf,
@@ -64,8 +52,8 @@ export type {
   SchedulerOf,
   ThreadInput,
   ThreadScheduler,
-} from './contract/thread-scheduler.js';
-export type { TransferList } from './contract/transfer-list.js';
+} from './base/contract/thread-scheduler.js';
+export type { TransferList } from './base/contract/transfer-list.js';
 export type {
   HasSolvers,
   NamedWorker,
@@ -80,7 +68,7 @@ export type {
   WorkerLike,
   WorkerModule,
   WorkerOf,
-} from './contract/worker-input.js';
+} from './base/contract/worker-input.js';
 export {
   OptionError,
   OverflowError,
@@ -94,6 +82,18 @@ export {
   TaskTimeoutError,
   TeardownError,
   WorkerLostError,
-} from './errors/error-classes.js';
-export { fromDemand } from './source/from-demand.js';
-export { fromThread } from './source/from-thread.js';
+} from './base/errors/error-classes.js';
+export type { CloseOptions } from './pool/api/close-options.js';
+export { type DrainOnSignalsOptions, drainOnSignals } from './pool/api/drain-on-signals.js';
+export { type MapAsyncContext, type MapAsyncOptions, mapAsync } from './pool/api/map-async.js';
+export type { NamedPool, NamedSolveOptions } from './pool/api/named-pool.js';
+export { openPool } from './pool/api/open-pool.js';
+export type { HasCrew, Pool, ProfileOptions, TaskOptions } from './pool/api/pool.js';
+export { type PullFromOptions, pullFrom } from './pool/api/pull-from.js';
+export { sharedPool } from './pool/api/shared-pool.js';
+export { solveWith } from './pool/api/solve-with.js';
+export { workerPool } from './pool/api/worker-pool.js';
+export type { WorkerPool } from './pool/api/worker-pool-observable.js';
+export type { PausableObservable } from './pool/streams/pausable-observable.js';
+export { fromDemand } from './scheduler/adapters/from-demand.js';
+export { fromThread } from './scheduler/adapters/from-thread.js';

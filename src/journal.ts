@@ -5,11 +5,16 @@
  * @group Reference
  */
 
-export type { Journal } from './contract/journal.js';
-export type { LogLine } from './contract/log-line.js';
-export type { FailedAttempt } from './contract/outcome.js';
-export type { Percentiles } from './contract/pool-status.js';
-export { RearguardError } from './errors/error-classes.js';
-export { type FileJournal, type FileJournalOptions, fileJournal } from './journal/file-journal.js';
-export { JournalError } from './journal/journal-error.js';
-export { type JournalContent, type JournalRecord, type JournalSummary, readJournal } from './journal/read-journal.js';
+export { type FileJournal, type FileJournalOptions, fileJournal } from './addons/journal/file-journal.js';
+export { JournalError } from './addons/journal/journal-error.js';
+export {
+  type JournalContent,
+  type JournalRecord,
+  type JournalSummary,
+  readJournal,
+} from './addons/journal/read-journal.js';
+export type { Journal } from './base/contract/journal.js';
+export type { LogLine } from './base/contract/log-line.js';
+export type { FailedAttempt } from './base/contract/outcome.js';
+export type { Percentiles } from './base/contract/pool-status.js';
+export { RearguardError } from './base/errors/error-classes.js';

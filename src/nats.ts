@@ -6,8 +6,8 @@
  * @group Reference
  */
 
-export { type Board, type BoardOptions, serveBoard } from './board/serve-board.js';
-export type { HostPhase, HostStatus, WorkerHost } from './nats/host/host-types.js';
+export { type Board, type BoardOptions, serveBoard } from './addons/monitor/board/serve-board.js';
+export type { HostPhase, HostStatus, WorkerHost } from './addons/nats/host/host-types.js';
 export {
   ConnectionError,
   ReplacedError,
@@ -15,9 +15,9 @@ export {
   RunEndedError,
   ServerVersionError,
   StorageFullError,
-} from './nats/nats-errors.js';
-export { natsPool } from './nats/nats-pool.js';
-export { openNatsPool } from './nats/open-nats-pool.js';
+} from './addons/nats/nats-errors.js';
+export { natsPool } from './addons/nats/nats-pool.js';
+export { openNatsPool } from './addons/nats/open-nats-pool.js';
 export type {
   ControllerOptions,
   NatsConnect,
@@ -25,6 +25,6 @@ export type {
   OpenNatsPoolOptions,
   ServeWorkersOptions,
   WhenLeft,
-} from './nats/options/nats-options.js';
-export type { SharedLimits } from './nats/options/shared-limits.js';
-export { serveWorkers } from './nats/serve-workers.js';
+} from './addons/nats/options/nats-options.js';
+export type { SharedLimits } from './addons/nats/options/shared-limits.js';
+export { serveWorkers } from './addons/nats/serve-workers.js';

@@ -5,7 +5,9 @@
  * @group Reference
  */
 
-export type { BatchContext, SolveBatch } from './contract/batch-solver.js';
+export { type Instrumentable, type InstrumentOptions, instrument } from './addons/monitor/otel/instrument.js';
+export { traced, tracedBatch } from './addons/monitor/otel/traced.js';
+export type { BatchContext, SolveBatch } from './base/contract/batch-solver.js';
 export type {
   HostDetails,
   Percentiles,
@@ -13,8 +15,6 @@ export type {
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from './contract/pool-status.js';
-export type { MemberState } from './contract/quorum.js';
-export type { Several, Solve, Solved, Steps, TaskContext } from './contract/solver.js';
-export { type Instrumentable, type InstrumentOptions, instrument } from './otel/instrument.js';
-export { traced, tracedBatch } from './otel/traced.js';
+} from './base/contract/pool-status.js';
+export type { MemberState } from './base/contract/quorum.js';
+export type { Several, Solve, Solved, Steps, TaskContext } from './base/contract/solver.js';

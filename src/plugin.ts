@@ -12,4 +12,4 @@ export {
   type CompilerPlugin,
   type EsbuildPlugin,
   type EsbuildWorkersOptions,
-} from './plugin/bundle-workers.js';
+} from './addons/plugin/bundle-workers.js';

@@ -5,6 +5,9 @@
  * @group Reference
  */
 
+export type { Reportable } from './addons/monitor/report/observed-pool.js';
+export { report } from './addons/monitor/report/report.js';
+export { trace } from './addons/monitor/report/trace.js';
 export type {
   HostDetails,
   Percentiles,
@@ -12,8 +15,5 @@ export type {
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from './contract/pool-status.js';
-export type { MemberState } from './contract/quorum.js';
-export type { Reportable } from './report/observed-pool.js';
-export { report } from './report/report.js';
-export { trace } from './report/trace.js';
+} from './base/contract/pool-status.js';
+export type { MemberState } from './base/contract/quorum.js';

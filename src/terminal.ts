@@ -5,6 +5,13 @@
  * @group Reference
  */
 
+export type { ProgressScreen } from './addons/monitor/terminal/screen.js';
+export {
+  type Progress,
+  type ProgressOptions,
+  showProgress,
+  type Watched,
+} from './addons/monitor/terminal/show-progress.js';
 export type {
   HostDetails,
   Percentiles,
@@ -12,7 +19,5 @@ export type {
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from './contract/pool-status.js';
-export type { MemberState } from './contract/quorum.js';
-export type { ProgressScreen } from './terminal/screen.js';
-export { type Progress, type ProgressOptions, showProgress, type Watched } from './terminal/show-progress.js';
+} from './base/contract/pool-status.js';
+export type { MemberState } from './base/contract/quorum.js';

@@ -5,10 +5,10 @@
  * @group Reference
  */
 
-export type { BatchContext, BatchSolverModule, SolveBatch } from './contract/batch-solver.js';
-export type { LinkFault } from './contract/link-fault.js';
-export type { Solvers, SolversModule } from './contract/named-solvers.js';
-export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './contract/solver.js';
-export { type InlineWorkerOptions, inlineBatchWorker, inlineWorker } from './testing/inline-worker.js';
-export { type InlineClient, type InlineNats, inlineNats } from './testing/nats/inline-nats.js';
-export type { InlineMessage, InlineNatsOptions } from './testing/nats/inline-nats-options.js';
+export { type InlineWorkerOptions, inlineBatchWorker, inlineWorker } from './addons/testing/inline-worker.js';
+export { type InlineClient, type InlineNats, inlineNats } from './addons/testing/nats/inline-nats.js';
+export type { InlineMessage, InlineNatsOptions } from './addons/testing/nats/inline-nats-options.js';
+export type { BatchContext, BatchSolverModule, SolveBatch } from './base/contract/batch-solver.js';
+export type { LinkFault } from './base/contract/link-fault.js';
+export type { Solvers, SolversModule } from './base/contract/named-solvers.js';
+export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './base/contract/solver.js';

@@ -2,8 +2,8 @@ import { closeSync, openSync, writeSync } from 'node:fs';
 import { importSource } from '../sources.mjs';
 import { idOf } from './task-id.mjs';
 
-const { LineWriter } = await importSource('journal/line-writer');
-const { headerText, takenText } = await importSource('journal/record-text');
+const { LineWriter } = await importSource('addons/journal/format/line-writer');
+const { headerText, takenText } = await importSource('addons/journal/format/record-text');
 
 /** Writes a journal with the outcomes of so many tasks, as a run would, in a second or two. */
 export function writeJournal(path, count, tasks) {

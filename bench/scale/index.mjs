@@ -8,7 +8,7 @@ import { inlineNats, inlineWorker } from '../../dist/node/testing.js';
 import { importSource } from '../sources.mjs';
 import { Simulation } from './simulation.mjs';
 
-const { oneOf, wholeNumber } = await importSource('runtime/node/command-line');
+const { oneOf, wholeNumber } = await importSource('addons/command/command-line');
 
 /** A task takes from half to one and a half times this. */
 const TASK_MS = 4_000;

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { asapScheduler, asyncScheduler, Subscription } from 'rxjs';
 import { importSource } from '../sources.mjs';
 
-const { Heap } = await importSource('collections/heap');
+const { Heap } = await importSource('base/collections/heap');
 
 /** Unlike the time of a clock, it does not grow while other programs have the processor. */
 function processorMs() {

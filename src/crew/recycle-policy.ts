@@ -1,5 +1,5 @@
-import type { Recycle } from '../contract/pool-options.js';
-import type { MemoryUse } from '../wire/worker-frames.js';
+import type { Recycle } from '../base/contract/pool-options.js';
+import type { MemoryUse } from '../base/wire/worker-frames.js';
 
 const INITIAL_DELAY_MS = 1_000;
 const MAX_DELAY_MS = 60_000;

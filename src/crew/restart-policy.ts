@@ -1,5 +1,5 @@
-import type { Loss } from '../link/link.js';
-import type { RunningLease } from '../wire/shared-lease-state.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { Loss } from './link/link.js';
 
 /** Number of failures in a row after which a slot stays empty. */
 const MAX_FAILURES = 3;

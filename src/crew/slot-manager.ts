@@ -1,8 +1,8 @@
-import type { Recycle } from '../contract/pool-options.js';
-import type { WorkerId } from '../contract/task.js';
-import type { Loss } from '../link/link.js';
-import type { RunningLease } from '../wire/shared-lease-state.js';
+import type { Recycle } from '../base/contract/pool-options.js';
+import type { WorkerId } from '../base/contract/task.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import { type CrewSize, growth, surplus, targetSize } from './crew-size.js';
+import type { Loss } from './link/link.js';
 import { hasRunAllTasks, recycleRetryDelay, shouldRecycle } from './recycle-policy.js';
 import { isOwnFault, replacement } from './restart-policy.js';
 import type { CancelTimer, StartTimer } from './timers.js';

@@ -1,6 +1,6 @@
-import type { MemberState } from '../contract/quorum.js';
-import type { WorkerId } from '../contract/task.js';
-import type { EncodedError } from '../wire/worker-frames.js';
+import type { MemberState } from '../base/contract/quorum.js';
+import type { WorkerId } from '../base/contract/task.js';
+import type { EncodedError } from '../base/wire/worker-frames.js';
 import type { StartTimer } from './timers.js';
 import { clearServiceTimers, memberState, type SupervisedWorker } from './worker-slot.js';
 

@@ -1,8 +1,8 @@
-import type { MemberState } from '../contract/quorum.js';
-import type { WorkerId } from '../contract/task.js';
-import type { Link } from '../link/link.js';
-import type { MemoryUse, OutcomesFrame } from '../wire/worker-frames.js';
+import type { MemberState } from '../base/contract/quorum.js';
+import type { WorkerId } from '../base/contract/task.js';
+import type { MemoryUse, OutcomesFrame } from '../base/wire/worker-frames.js';
 import type { Headcount } from './crew-size.js';
+import type { Link } from './link/link.js';
 import type { Service } from './recycle-policy.js';
 import type { CancelTimer } from './timers.js';
 

@@ -1,6 +1,6 @@
-import type { KeyAndPriority, LeaseId, Task } from '../contract/task.js';
-import { decodeError } from '../wire/decode-error.js';
-import type { EncodedError, OutcomesFrame } from '../wire/worker-frames.js';
+import type { KeyAndPriority, LeaseId, Task } from '../base/contract/task.js';
+import { decodeError } from '../base/wire/decode-error.js';
+import type { EncodedError, OutcomesFrame } from '../base/wire/worker-frames.js';
 import type { BrokenRule, Children, FailedAnswer, PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
 import type { WorkerLedger } from './plan/model/plan-state.js';

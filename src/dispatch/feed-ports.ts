@@ -1,5 +1,5 @@
-import type { Source } from '../contract/source.js';
-import type { KeyAndPriority, Task } from '../contract/task.js';
+import type { Source } from '../base/contract/source.js';
+import type { KeyAndPriority, Task } from '../base/contract/task.js';
 import type { ResultSink } from '../results/result-sink.js';
 import type { FeedCounters } from './plan/model/plan-state.js';
 

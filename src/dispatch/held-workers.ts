@@ -1,5 +1,5 @@
-import type { FeedId, Task, WorkerId } from '../contract/task.js';
-import { describeValue } from '../errors/describe-value.js';
+import type { FeedId, Task, WorkerId } from '../base/contract/task.js';
+import { describeValue } from '../base/errors/describe-value.js';
 import type { PlanState } from './plan/model/plan-state.js';
 import { remainingInWindow } from './plan/model/rate-limiter.js';
 import { hasReadyFeed } from './plan/rules/ready-tasks.js';

@@ -1,7 +1,7 @@
-import type { FailedAttempt } from '../contract/outcome.js';
-import type { ObservedLoss, Observer } from '../contract/pool-observer.js';
-import type { Phase } from '../contract/pool-status.js';
-import type { FeedId, Task, WorkerId } from '../contract/task.js';
+import type { FailedAttempt } from '../base/contract/outcome.js';
+import type { ObservedLoss, Observer } from '../base/contract/pool-observer.js';
+import type { Phase } from '../base/contract/pool-status.js';
+import type { FeedId, Task, WorkerId } from '../base/contract/task.js';
 import type { Command } from './plan/model/events-and-commands.js';
 import type { FeedConfig } from './plan/model/plan-state.js';
 

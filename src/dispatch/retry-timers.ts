@@ -1,7 +1,7 @@
 import type { SchedulerLike } from 'rxjs';
-import { Heap } from '../collections/heap.js';
-import { IdMap } from '../collections/id-map.js';
-import type { Task } from '../contract/task.js';
+import { Heap } from '../base/collections/heap.js';
+import { IdMap } from '../base/collections/id-map.js';
+import type { Task } from '../base/contract/task.js';
 import { WakeUp } from './deadline-timer.js';
 
 /** Maximum number of due tasks to report at once. The rest follow in later turns of the event loop. */

@@ -1,5 +1,5 @@
-import type { Task } from '../contract/task.js';
-import { TaskError, TaskTimeoutError } from '../errors/error-classes.js';
+import type { Task } from '../base/contract/task.js';
+import { TaskError, TaskTimeoutError } from '../base/errors/error-classes.js';
 
 /** Creates the error of a failed attempt. It names the task and keeps the value that was thrown. */
 export function taskError(task: Task | undefined, cause: unknown): TaskError {

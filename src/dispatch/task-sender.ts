@@ -1,11 +1,11 @@
 import type { SchedulerLike } from 'rxjs';
-import type { LeaseId, Task, WorkerId } from '../contract/task.js';
-import type { TransferList } from '../contract/transfer-list.js';
-import { cloneError, lossError } from '../wire/clone-error.js';
-import { encodeError } from '../wire/encode-error.js';
-import { estimateBytes } from '../wire/estimate-bytes.js';
-import { findCloneLoss } from '../wire/find-clone-loss.js';
-import type { DownFrame, TasksFrame } from '../wire/worker-frames.js';
+import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import { cloneError, lossError } from '../base/serialization/clone-error.js';
+import { estimateBytes } from '../base/serialization/estimate-bytes.js';
+import { findCloneLoss } from '../base/serialization/find-clone-loss.js';
+import { encodeError } from '../base/wire/encode-error.js';
+import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
 import type { FeedPorts } from './feed-ports.js';
 import type { ObserverHub } from './observer-hub.js';
 import type { Command, PlanEvent } from './plan/model/events-and-commands.js';

@@ -1,6 +1,6 @@
 import type { SchedulerLike } from 'rxjs';
-import type { LeaseId, Task, WorkerId } from '../contract/task.js';
-import type { RunningLease } from '../wire/shared-lease-state.js';
+import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import type { PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';

@@ -1,5 +1,5 @@
-import type { LeaseId, Task, WorkerId } from '../contract/task.js';
-import { elapsedMs, type RunningLease, tagOf } from '../wire/shared-lease-state.js';
+import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
+import { elapsedMs, type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
 import { ABANDONED, type PlanState, type WorkerLedger } from './plan/model/plan-state.js';
 import { firstLeases } from './plan/windows/window-events.js';
 

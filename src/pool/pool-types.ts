@@ -1,18 +1,18 @@
 import type { Observable } from 'rxjs';
-import type { LogLine } from '../contract/log-line.js';
-import type { Observer } from '../contract/pool-observer.js';
-import type { Rerun } from '../contract/pool-options.js';
-import type { Phase, PoolStatus } from '../contract/pool-status.js';
-import type { Quorum } from '../contract/quorum.js';
-import type { OpenSource } from '../contract/source.js';
-import type { KeyAndPriority, Task } from '../contract/task.js';
-import type { QueueKind } from '../contract/task-queue.js';
+import type { LogLine } from '../base/contract/log-line.js';
+import type { Observer } from '../base/contract/pool-observer.js';
+import type { Rerun } from '../base/contract/pool-options.js';
+import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
+import type { Quorum } from '../base/contract/quorum.js';
+import type { OpenSource } from '../base/contract/source.js';
+import type { KeyAndPriority, Task } from '../base/contract/task.js';
+import type { QueueKind } from '../base/contract/task-queue.js';
+import type { Outlet } from '../base/interop/pause.js';
 import type { Crew } from '../crew/crew.js';
-import type { Outlet } from '../interop/pause.js';
-import type { CheckedWindow } from '../options/window-option-rules.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
-import type { EarlyEnd } from './incomplete-stream-error.js';
+import type { CheckedWindow } from './options/window-option-rules.js';
+import type { EarlyEnd } from './streams/incomplete-stream-error.js';
 
 /**
  * How a feed ended. `undefined`: every task has its outcome, and the consumer has received all of them. `isOrderly`:

@@ -1,6 +1,6 @@
 import { warnOnce } from '#platform';
-import type { HandoverWatch } from '../contract/source.js';
-import type { Task } from '../contract/task.js';
+import type { HandoverWatch } from '../base/contract/source.js';
+import type { Task } from '../base/contract/task.js';
 
 /** So many objects are all watched. */
 const FIRST = 128;

@@ -1,18 +1,18 @@
-import type { MemberState } from '../contract/quorum.js';
-import type { SolverOffer } from '../contract/solver.js';
-import type { WorkerId } from '../contract/task.js';
+import type { MemberState } from '../base/contract/quorum.js';
+import type { SolverOffer } from '../base/contract/solver.js';
+import type { WorkerId } from '../base/contract/task.js';
+import { describeThrown } from '../base/errors/describe-thrown.js';
+import { SpawnError } from '../base/errors/error-classes.js';
+import { decodeError } from '../base/wire/decode-error.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { UpFrame } from '../base/wire/worker-frames.js';
 import type { CrewEvents } from '../crew/crew.js';
+import type { Loss } from '../crew/link/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
-import { describeThrown } from '../errors/describe-thrown.js';
-import { SpawnError } from '../errors/error-classes.js';
-import type { Loss } from '../link/link.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
-import { decodeError } from '../wire/decode-error.js';
-import type { RunningLease } from '../wire/shared-lease-state.js';
-import type { UpFrame } from '../wire/worker-frames.js';
+import type { Shutdown } from '../quorum/shutdown.js';
 import type { PoolCrew } from './pool-types.js';
-import type { Shutdown } from './shutdown.js';
 
 /** The stages that are told of worker events. */
 export interface WorkerStages {

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
-import type { WorkerStatus } from '../contract/pool-status.js';
-import type { MemberState, Quorum } from '../contract/quorum.js';
-import type { FeedId, WorkerId } from '../contract/task.js';
+import type { WorkerStatus } from '../base/contract/pool-status.js';
+import type { MemberState, Quorum } from '../base/contract/quorum.js';
+import type { FeedId, WorkerId } from '../base/contract/task.js';
 import { type MemberHandle, newMembership } from './quorum-members.js';
 
 interface Entry {

@@ -1,6 +1,6 @@
 import { BehaviorSubject, combineLatest, map, type Observable, of, switchMap } from 'rxjs';
-import { IdMap } from '../collections/id-map.js';
-import type { Member, MemberState, Quorum } from '../contract/quorum.js';
+import { IdMap } from '../base/collections/id-map.js';
+import type { Member, MemberState, Quorum } from '../base/contract/quorum.js';
 
 /** Lets a member report its state. */
 export interface MemberHandle {

@@ -1,5 +1,5 @@
 import { combineLatest, concat, first, map, type Observable } from 'rxjs';
-import type { Quorum } from '../contract/quorum.js';
+import type { Quorum } from '../base/contract/quorum.js';
 
 /** What the end of a run depends on, apart from the quorum. */
 export interface RunProgress {

@@ -1,5 +1,5 @@
-import { ArrayQueue } from '../collections/array-queue.js';
-import { isThenable } from '../interop/is-thenable.js';
+import { ArrayQueue } from '../base/collections/array-queue.js';
+import { isThenable } from '../base/interop/is-thenable.js';
 
 export interface Calls<I> {
   /** Calls the user's function. May throw, or return a promise. */

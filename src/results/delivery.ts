@@ -1,5 +1,5 @@
-import type { FailedAttempt, Outcome } from '../contract/outcome.js';
-import type { Task } from '../contract/task.js';
+import type { FailedAttempt, Outcome } from '../base/contract/outcome.js';
+import type { Task } from '../base/contract/task.js';
 
 /** A result, or the end of a task, on its way through the user's functions. */
 export interface Delivery {

@@ -1,5 +1,5 @@
-import type { Outcome } from '../contract/outcome.js';
-import type { CheckedSolveOptions } from '../options/check-options.js';
+import type { Outcome } from '../base/contract/outcome.js';
+import type { CheckedSolveOptions } from '../pool/options/check-options.js';
 import { orderedSink } from './ordered-sink.js';
 import { outcomeSink } from './outcome-sink.js';
 import { processingSink } from './processing-sink.js';

@@ -1,5 +1,5 @@
-import { RangeSet } from '../collections/range-set.js';
-import type { Task, WorkerId } from '../contract/task.js';
+import { RangeSet } from '../base/collections/range-set.js';
+import type { Task, WorkerId } from '../base/contract/task.js';
 import { timeAt } from './delivery.js';
 import type { ResultSink, SinkEvents } from './result-sink.js';
 

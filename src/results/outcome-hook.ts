@@ -1,7 +1,7 @@
 import { warn } from '#platform';
-import type { FailedAttempt, Outcome } from '../contract/outcome.js';
-import type { Task } from '../contract/task.js';
-import { describeThrown } from '../errors/describe-thrown.js';
+import type { FailedAttempt, Outcome } from '../base/contract/outcome.js';
+import type { Task } from '../base/contract/task.js';
+import { describeThrown } from '../base/errors/describe-thrown.js';
 import { CallQueue, type Calls } from './call-queue.js';
 import { cancelledOutcome, type Delivery, doneOutcome, failedOutcome } from './delivery.js';
 

@@ -1,4 +1,4 @@
-import type { Outcome } from '../contract/outcome.js';
+import type { Outcome } from '../base/contract/outcome.js';
 import { cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './delivery.js';
 import type { PushOutput } from './push-output.js';
 import type { InContext, ResultSink } from './result-sink.js';

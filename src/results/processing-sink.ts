@@ -1,5 +1,5 @@
-import type { FailedAttempt } from '../contract/outcome.js';
-import type { CheckedSolveOptions } from '../options/check-options.js';
+import type { FailedAttempt } from '../base/contract/outcome.js';
+import type { CheckedSolveOptions } from '../pool/options/check-options.js';
 import { CallQueue } from './call-queue.js';
 import { type Delivery, delivery, timeAt } from './delivery.js';
 import { OutcomeHook } from './outcome-hook.js';

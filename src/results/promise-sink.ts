@@ -1,6 +1,6 @@
-import { IdMap } from '../collections/id-map.js';
-import type { Marks, Task } from '../contract/task.js';
-import type { TransferList } from '../contract/transfer-list.js';
+import { IdMap } from '../base/collections/id-map.js';
+import type { Marks, Task } from '../base/contract/task.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
 import type { ResultSink } from './result-sink.js';
 
 /** One `run()` call: its promise and its options. */

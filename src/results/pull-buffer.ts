@@ -1,4 +1,4 @@
-import { ArrayQueue } from '../collections/array-queue.js';
+import { ArrayQueue } from '../base/collections/array-queue.js';
 import type { PullingConsumer, SinkEvents, ValueOutput } from './result-sink.js';
 
 /** While more results wait, taken results are reported in groups: the capacity divided by this, up to `MAX_GROUP`. */

@@ -1,4 +1,4 @@
-import { ArrayQueue } from '../collections/array-queue.js';
+import { ArrayQueue } from '../base/collections/array-queue.js';
 import type { Consumer, InContext, SinkEvents, ValueOutput } from './result-sink.js';
 
 /**

@@ -1,7 +1,7 @@
-import type { FailedAttempt } from '../contract/outcome.js';
-import type { Pausable } from '../contract/pause.js';
-import type { Task, WorkerId } from '../contract/task.js';
-import type { Outlet } from '../interop/pause.js';
+import type { FailedAttempt } from '../base/contract/outcome.js';
+import type { Pausable } from '../base/contract/pause.js';
+import type { Task, WorkerId } from '../base/contract/task.js';
+import type { Outlet } from '../base/interop/pause.js';
 
 /** Receives the outcomes of one feed. */
 export interface ResultSink {

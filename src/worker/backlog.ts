@@ -1,5 +1,5 @@
-import type { LeaseId } from '../contract/task.js';
-import type { TasksFrame } from '../wire/worker-frames.js';
+import type { LeaseId } from '../base/contract/task.js';
+import type { TasksFrame } from '../base/wire/worker-frames.js';
 
 /** A batch of tasks that the worker has received, and how far it has got with it. */
 export interface Batch {

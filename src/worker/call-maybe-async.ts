@@ -1,4 +1,4 @@
-import { isThenable } from '../interop/is-thenable.js';
+import { isThenable } from '../base/interop/is-thenable.js';
 
 /**
  * Calls `work` and reports its result: at once if `work` is synchronous, later if it returns a promise.

@@ -1,7 +1,7 @@
-import { encodeError } from '../wire/encode-error.js';
-import { snapshot } from '../wire/pack-values.js';
-import { type CloneRules, isProxy } from '../wire/value-format.js';
-import type { EncodedError } from '../wire/worker-frames.js';
+import { snapshot } from '../base/serialization/pack-values.js';
+import { type CloneRules, isProxy } from '../base/serialization/value-format.js';
+import { encodeError } from '../base/wire/encode-error.js';
+import type { EncodedError } from '../base/wire/worker-frames.js';
 
 /** A thrown value as it is now, without the parts that cannot travel. */
 export class ErrorSnapshot {

@@ -1,5 +1,5 @@
-import type { LeaseId } from '../contract/task.js';
-import { ABORTED, CELLS, type LeaseBlock, SINCE, tagOf, WAITS } from '../wire/shared-lease-state.js';
+import type { LeaseId } from '../base/contract/task.js';
+import { ABORTED, CELLS, type LeaseBlock, SINCE, tagOf, WAITS } from '../base/wire/shared-lease-state.js';
 
 /**
  * Records that a lease runs in a place.

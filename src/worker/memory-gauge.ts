@@ -1,4 +1,4 @@
-import type { MemoryUse } from '../wire/worker-frames.js';
+import type { MemoryUse } from '../base/wire/worker-frames.js';
 import type { ThreadEnv } from './thread-env.js';
 
 /** Minimum time between two readings, because each takes some microseconds. */

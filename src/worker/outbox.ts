@@ -1,7 +1,9 @@
-import type { LeaseId } from '../contract/task.js';
-import type { TransferList } from '../contract/transfer-list.js';
-import { cloneError } from '../wire/clone-error.js';
-import type { WorkerInit } from '../wire/handshake.js';
+import type { LeaseId } from '../base/contract/task.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import { cloneError } from '../base/serialization/clone-error.js';
+import { toMove } from '../base/serialization/pack-values.js';
+import { ValueWriter } from '../base/serialization/value-writer.js';
+import type { WorkerInit } from '../base/wire/handshake.js';
 import {
   END,
   FAILURE,
@@ -13,11 +15,9 @@ import {
   RESULT,
   TIME,
   TIMED,
-} from '../wire/outbox-reader.js';
-import { toMove } from '../wire/pack-values.js';
-import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from '../wire/shared-memory.js';
-import { ValueWriter } from '../wire/value-writer.js';
-import type { MemoryUse } from '../wire/worker-frames.js';
+} from '../base/wire/outbox-reader.js';
+import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from '../base/wire/shared-memory.js';
+import type { MemoryUse } from '../base/wire/worker-frames.js';
 import { ErrorSnapshot } from './error-snapshot.js';
 import { memoryGauge } from './memory-gauge.js';
 import type { RunningTask } from './task-context.js';

@@ -1,4 +1,4 @@
-import type { LeaseId } from '../contract/task.js';
+import type { LeaseId } from '../base/contract/task.js';
 import type { RunningTask } from './task-context.js';
 
 /** The running tasks of a worker. Each has a place, numbered from 0 up to the concurrency. */

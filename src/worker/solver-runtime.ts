@@ -1,9 +1,9 @@
-import type { SolverModule } from '../contract/solver.js';
-import type { LeaseId } from '../contract/task.js';
-import { decodeError } from '../wire/decode-error.js';
-import { encodeError } from '../wire/encode-error.js';
-import type { WorkerInit } from '../wire/handshake.js';
-import type { DownFrame, TasksFrame } from '../wire/worker-frames.js';
+import type { SolverModule } from '../base/contract/solver.js';
+import type { LeaseId } from '../base/contract/task.js';
+import { decodeError } from '../base/wire/decode-error.js';
+import { encodeError } from '../base/wire/encode-error.js';
+import type { WorkerInit } from '../base/wire/handshake.js';
+import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
 import { callMaybeAsync } from './call-maybe-async.js';
 import { TaskRunner } from './task-runner.js';
 import type { ThreadEnv } from './thread-env.js';

@@ -1,8 +1,8 @@
-import type { TaskContext } from '../contract/solver.js';
-import type { LeaseId } from '../contract/task.js';
-import type { WorkerInit } from '../wire/handshake.js';
-import { snapshot } from '../wire/pack-values.js';
-import type { TasksFrame } from '../wire/worker-frames.js';
+import type { TaskContext } from '../base/contract/solver.js';
+import type { LeaseId } from '../base/contract/task.js';
+import { snapshot } from '../base/serialization/pack-values.js';
+import type { WorkerInit } from '../base/wire/handshake.js';
+import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { isAborted } from './lease-state-writer.js';
 import type { ProgressThrottle } from './progress-throttle.js';
 

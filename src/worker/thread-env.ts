@@ -1,8 +1,8 @@
-import type { TaskContext } from '../contract/solver.js';
-import type { TransferList } from '../contract/transfer-list.js';
-import type { SpinWait } from '../runtime/spin-wait.js';
-import type { Packed } from '../wire/value-format.js';
-import type { MemoryUse, UpFrame } from '../wire/worker-frames.js';
+import type { TaskContext } from '../base/contract/solver.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import type { Packed } from '../base/serialization/value-format.js';
+import type { MemoryUse, UpFrame } from '../base/wire/worker-frames.js';
+import type { SpinWait } from '../platform/spin-wait.js';
 import type { MicrotaskGate } from './microtask-gate.js';
 
 /** What the worker runtime needs from its thread. */

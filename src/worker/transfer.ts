@@ -1,7 +1,7 @@
-import type { TransferList } from '../contract/transfer-list.js';
-import type { CloneRoot } from '../wire/clone-error.js';
-import { pack, snapshot, toMove, unpack } from '../wire/pack-values.js';
-import type { CloneRules } from '../wire/value-format.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import type { CloneRoot } from '../base/serialization/clone-error.js';
+import { pack, snapshot, toMove, unpack } from '../base/serialization/pack-values.js';
+import type { CloneRules } from '../base/serialization/value-format.js';
 
 /** Marks a wrapper. It is the same symbol in each copy of this library, because a worker file may load another one than the pool. */
 const TRANSFER = Symbol.for('rearguard.transfer');

@@ -1,10 +1,10 @@
-import type { BatchContext, BatchSolverModule, SolveBatch } from '../contract/batch-solver.js';
-import type { SolverHooks, SolverModule } from '../contract/solver.js';
-import type { TransferList } from '../contract/transfer-list.js';
-import { isThenable } from '../interop/is-thenable.js';
-import { snapshot, toMove } from '../wire/pack-values.js';
-import type { CloneRules } from '../wire/value-format.js';
-import type { WindowAnswer } from '../wire/worker-frames.js';
+import type { BatchContext, BatchSolverModule, SolveBatch } from '../base/contract/batch-solver.js';
+import type { SolverHooks, SolverModule } from '../base/contract/solver.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import { isThenable } from '../base/interop/is-thenable.js';
+import { snapshot, toMove } from '../base/serialization/pack-values.js';
+import type { CloneRules } from '../base/serialization/value-format.js';
+import type { WindowAnswer } from '../base/wire/worker-frames.js';
 import { ErrorSnapshot } from './error-snapshot.js';
 import type { RunningTask } from './task-context.js';
 import { snapshotResult, transfer, unwrapTransfer } from './transfer.js';

@@ -20,7 +20,7 @@ import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { journalOn } from '../../src/journal/file-journal.js';
+import { journalOn } from '../../src/addons/journal/file-journal.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Damage, FragileDisk } from '../support/fragile-disk.js';
 import { folder, job, numbered } from '../support/journaled.js';

@@ -4,8 +4,8 @@ import { OptionError, openPool, type PoolStatus } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { BehaviorSubject } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { BoardHistory } from '../../src/board/board-history.js';
-import { serveBoard } from '../../src/board/serve-board.js';
+import { BoardHistory } from '../../src/addons/monitor/board/board-history.js';
+import { serveBoard } from '../../src/addons/monitor/board/serve-board.js';
 import { hostMember, WITH_HOSTS } from '../support/host-status.js';
 
 const fixed = (more: Partial<PoolStatus> = {}) => ({ status$: new BehaviorSubject({ ...WITH_HOSTS, ...more }) });

@@ -10,7 +10,7 @@ import { folder } from '../support/journaled.js';
 import { all } from '../support/mission.js';
 
 const warnOnce = vi.hoisted(() => vi.fn<(code: string, message: () => string) => void>());
-vi.mock('../../src/runtime/node/process-warnings.js', () => ({ warnOnce, warn: vi.fn() }));
+vi.mock('../../src/platform/node/process-warnings.js', () => ({ warnOnce, warn: vi.fn() }));
 beforeEach(() => void warnOnce.mockClear());
 
 const codes = (): string[] => warnOnce.mock.calls.map(([code]) => code);

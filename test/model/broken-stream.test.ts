@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { BrokerStream, StreamFault } from '../../src/contract/broker.js';
-import { faultOf, NO_ANSWER } from '../../src/nats/broker/stream-faults.js';
-import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
+import { faultOf, NO_ANSWER } from '../../src/addons/nats/broker/stream-faults.js';
+import { InlineConnection } from '../../src/addons/testing/nats/inline-connection.js';
+import type { BrokerStream, StreamFault } from '../../src/base/contract/broker.js';
 import { chores, pass, resultsOf, settle, sleep, withFleet } from '../support/fleet/fleet.js';
 
 const description = 'error opening msg block file ["1.blk"]: open 1.blk: no such file or directory';

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { IdMap } from '../../src/collections/id-map.js';
-import type { IndexedPriorityQueue } from '../../src/collections/indexed-priority-queue.js';
-import type { ReusableList } from '../../src/collections/reusable-list.js';
-import type { Task } from '../../src/contract/task.js';
+import { IdMap } from '../../src/base/collections/id-map.js';
+import type { IndexedPriorityQueue } from '../../src/base/collections/indexed-priority-queue.js';
+import type { ReusableList } from '../../src/base/collections/reusable-list.js';
+import type { Task } from '../../src/base/contract/task.js';
 import type { PlanState } from '../../src/dispatch/plan/model/plan-state.js';
-import { FifoQueue } from '../../src/queue/fifo-queue.js';
+import { FifoQueue } from '../../src/dispatch/queue/fifo-queue.js';
 import { arbitraryWorld } from '../support/model/arbitrary-world.js';
 import { copyPlan, tasksIn } from '../support/model/copy-plan.js';
 import { dueMoves, make, mishaps } from '../support/model/moves.js';

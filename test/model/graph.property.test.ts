@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Task } from '../../src/contract/task.js';
+import type { Task } from '../../src/base/contract/task.js';
 import { arbitraryGraph } from '../support/model/arbitrary-graph.js';
 import type { Node } from '../support/model/graph-solver.js';
 import { type GraphPlan, type GraphRecord, runGraph } from '../support/model/run-graph.js';

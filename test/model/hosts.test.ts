@@ -1,7 +1,7 @@
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import * as codec from '../../src/nats/protocol/message-codec.js';
-import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
+import * as codec from '../../src/addons/nats/protocol/message-codec.js';
+import { InlineConnection } from '../../src/addons/testing/nats/inline-connection.js';
 import {
   type Chore,
   chores,

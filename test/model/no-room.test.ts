@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { fault, StreamStore } from '../../src/testing/nats/stream-store.js';
+import { fault, StreamStore } from '../../src/addons/testing/nats/stream-store.js';
 import { chores, type Fleet, pass, resultsOf, settle, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 

@@ -1,6 +1,6 @@
 import { ConnectionError, RunDeletedError } from 'rearguard/nats';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { StreamStore } from '../../src/testing/nats/stream-store.js';
+import { StreamStore } from '../../src/addons/testing/nats/stream-store.js';
 import { blackout, chores, consume, type Fleet, pass, resultsOf, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Marks } from '../../src/contract/task.js';
-import type { Routing } from '../../src/contract/task-queue.js';
+import type { Marks } from '../../src/base/contract/task.js';
+import type { Routing } from '../../src/base/contract/task-queue.js';
 import { arbitraryWay, arbitraryWorld } from '../support/model/arbitrary-world.js';
 import { explore } from '../support/model/explore.js';
 import { type FeedScript, feed, type TaskScript, task, type WorldScript, world } from '../support/model/script.js';

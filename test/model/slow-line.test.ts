@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { InlineConnection } from '../../src/testing/nats/inline-connection.js';
+import { InlineConnection } from '../../src/addons/testing/nats/inline-connection.js';
 import { chores, pass, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 

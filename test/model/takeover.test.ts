@@ -1,8 +1,8 @@
 import type { PoolStatus } from 'rearguard';
 import { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { lagOf } from '../../src/board/status-figures.js';
-import { fault, StreamStore } from '../../src/testing/nats/stream-store.js';
+import { lagOf } from '../../src/addons/monitor/board/status-figures.js';
+import { fault, StreamStore } from '../../src/addons/testing/nats/stream-store.js';
 import { blackout, type Chore, chores, pass, passUntil, resultsOf, settle, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 

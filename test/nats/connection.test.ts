@@ -6,7 +6,7 @@ import { ConnectionError, natsPool, ServerVersionError, serveWorkers } from 'rea
 import { lastValueFrom } from 'rxjs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { findNatsServer, freePorts, tie } from '../../scripts/nats-server.mjs';
-import type { Broker } from '../../src/contract/broker.js';
+import type { Broker } from '../../src/base/contract/broker.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { connectBroker, streamOf } from '../support/nats/broker.js';
 import { natsWorker, QUICK } from '../support/nats/runs.js';

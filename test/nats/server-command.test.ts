@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@nats-io/transport-node';
 import { expect, onTestFinished, test } from 'vitest';
 import { findNatsServer } from '../../scripts/nats-server.mjs';
-import { findServer } from '../../src/command/server/find-server.js';
+import { findServer } from '../../src/addons/command/server/find-server.js';
 import { ROOT, type Running, start, temporaryFolder } from '../support/programs.js';
 
 const { bin = 'nats-server' } = findNatsServer();

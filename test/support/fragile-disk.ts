@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { DISK, type Disk } from '../../src/journal/journal-file.js';
+import { DISK, type Disk } from '../../src/addons/journal/journal-file.js';
 
 /** What happens to the part of a file that the disk did not have when the power went. */
 export type Damage = 'missing' | 'zeros' | 'partly there';

@@ -1,4 +1,4 @@
-import type { PoolStatus, WorkerStatus } from '../../src/contract/pool-status.js';
+import type { PoolStatus, WorkerStatus } from '../../src/base/contract/pool-status.js';
 import { INITIAL_STATUS } from '../../src/pool/status/status-totals.js';
 
 /** A host with two workers, as its controller sees it. The higher its id, the older is its oldest task. */

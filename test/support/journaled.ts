@@ -5,8 +5,8 @@ import { type DeadLetter, type WorkerPoolOptions, workerPool } from 'rearguard';
 import type { FileJournalOptions } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { onTestFinished } from 'vitest';
-import { journalOn } from '../../src/journal/file-journal.js';
-import { DISK, type Disk } from '../../src/journal/journal-file.js';
+import { journalOn } from '../../src/addons/journal/file-journal.js';
+import { DISK, type Disk } from '../../src/addons/journal/journal-file.js';
 
 /** An empty folder that is gone after the test. */
 export function folder(): string {

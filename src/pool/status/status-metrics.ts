@@ -1,5 +1,5 @@
-import type { Observer } from '../../contract/pool-observer.js';
-import type { PoolStatus } from '../../contract/pool-status.js';
+import type { Observer } from '../../base/contract/pool-observer.js';
+import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { TaskCounts } from './status-totals.js';
 import { TaskDurations } from './task-durations.js';
 import { type PlainStatus, ThroughputMeter } from './throughput.js';

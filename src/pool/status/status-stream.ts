@@ -1,6 +1,6 @@
 import { Observable, type SchedulerLike, type Subscription } from 'rxjs';
 import { captureContext } from '#platform';
-import { rxjsClock } from '../../runtime/clocks.js';
+import { rxjsClock } from '../../platform/clocks.js';
 
 /** Minimum time between two samples of a changing status. A change of phase is emitted at once. */
 const SAMPLE_MS = 100;

@@ -1,4 +1,4 @@
-import type { PoolStatus } from '../../contract/pool-status.js';
+import type { PoolStatus } from '../../base/contract/pool-status.js';
 
 const share = (part: number, whole: number): string => `${Math.floor((part / whole) * 100)} %`;
 

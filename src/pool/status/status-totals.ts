@@ -1,5 +1,5 @@
-import type { Phase, PoolStatus, SolverStatus } from '../../contract/pool-status.js';
-import type { FeedId } from '../../contract/task.js';
+import type { Phase, PoolStatus, SolverStatus } from '../../base/contract/pool-status.js';
+import type { FeedId } from '../../base/contract/task.js';
 import type { Feed, PlanState, SolverLedger } from '../../dispatch/plan/model/plan-state.js';
 import { withText } from './status-text.js';
 import type { PlainStatus } from './throughput.js';

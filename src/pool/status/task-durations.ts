@@ -1,7 +1,7 @@
-import type { Observer } from '../../contract/pool-observer.js';
-import type { PoolStatus } from '../../contract/pool-status.js';
-import type { FeedId, Task } from '../../contract/task.js';
-import { DurationHistogram } from './histogram.js';
+import { DurationHistogram } from '../../base/collections/histogram.js';
+import type { Observer } from '../../base/contract/pool-observer.js';
+import type { PoolStatus } from '../../base/contract/pool-status.js';
+import type { FeedId, Task } from '../../base/contract/task.js';
 
 /** Number of tasks that are sampled from a batch. They are evenly spread, and each stands for its neighbours. */
 const SAMPLES = 8;

@@ -1,4 +1,4 @@
-import type { PoolStatus, WorkerStatus } from '../../contract/pool-status.js';
+import type { PoolStatus, WorkerStatus } from '../../base/contract/pool-status.js';
 import { utilizationOf, withText } from './status-text.js';
 
 interface Sample {

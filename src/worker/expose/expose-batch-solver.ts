@@ -1,5 +1,5 @@
-import type { BatchSolverModule, SolveBatch } from '../../contract/batch-solver.js';
-import type { SolverHooks } from '../../contract/solver.js';
+import type { BatchSolverModule, SolveBatch } from '../../base/contract/batch-solver.js';
+import type { SolverHooks } from '../../base/contract/solver.js';
 import { windowSolver } from '../window-solver.js';
 import { checkHooks } from './check-hooks.js';
 import { requireFunction } from './expose-role.js';

@@ -1,5 +1,5 @@
 import { expose, mayBePoolThread, whenStartedByPool } from '#worker-platform';
-import type { Control } from '../../wire/handshake.js';
+import type { Control } from '../../base/wire/handshake.js';
 import { isCalledByEntry } from './called-by-entry-file.js';
 
 /** The function that a file calls to take each role. */

@@ -1,7 +1,7 @@
 import { exit, later, leave, listen } from '#worker-platform';
-import type { MakeTasks, SchedulerModule } from '../../contract/thread-scheduler.js';
-import { unpack } from '../../wire/pack-values.js';
-import type { SchedulerDownFrame } from '../../wire/scheduler-frames.js';
+import type { MakeTasks, SchedulerModule } from '../../base/contract/thread-scheduler.js';
+import { unpack } from '../../base/serialization/pack-values.js';
+import type { SchedulerDownFrame } from '../../base/wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
 import { exposeRole, requireFunction } from './expose-role.js';
 

@@ -11,11 +11,11 @@ import {
   memory,
   now,
 } from '#worker-platform';
-import type { Solve, SolverHooks, SolverModule } from '../../contract/solver.js';
-import { unpackDown } from '../../wire/frame-codec.js';
-import type { WorkerInit } from '../../wire/handshake.js';
-import { unpack } from '../../wire/pack-values.js';
-import type { Packed } from '../../wire/value-format.js';
+import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
+import { unpack } from '../../base/serialization/pack-values.js';
+import type { Packed } from '../../base/serialization/value-format.js';
+import { unpackDown } from '../../base/wire/frame-codec.js';
+import type { WorkerInit } from '../../base/wire/handshake.js';
 import { MicrotaskGate } from '../microtask-gate.js';
 import { SolverRuntime } from '../solver-runtime.js';
 import { checkHooks } from './check-hooks.js';

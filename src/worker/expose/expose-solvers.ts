@@ -1,5 +1,5 @@
-import type { Solvers, SolversModule } from '../../contract/named-solvers.js';
-import type { SolverHooks } from '../../contract/solver.js';
+import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
+import type { SolverHooks } from '../../base/contract/solver.js';
 import { selectSolver } from '../select-solver.js';
 import { checkHooks } from './check-hooks.js';
 import { exposeModule } from './expose-solver.js';

@@ -1,4 +1,4 @@
-import { isObservableLike } from '../../interop/foreign-observable.js';
+import { isObservableLike } from '../../base/interop/foreign-observable.js';
 import { callMaybeAsync } from '../call-maybe-async.js';
 import { AsyncIteratorEmitter, IteratorEmitter } from './iterator-emitter.js';
 import { ObservableEmitter } from './observable-emitter.js';

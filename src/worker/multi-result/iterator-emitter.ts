@@ -1,4 +1,4 @@
-import { iteratorFrom, stepOf } from '../../interop/iterator-protocol.js';
+import { iteratorFrom, stepOf } from '../../base/interop/iterator-protocol.js';
 import { type EmitterPort, type Quota, ResultEmitter } from './result-emitter.js';
 
 /** Longest time in ms that an emitter holds the thread, so that credits and aborts can arrive and results can leave. */

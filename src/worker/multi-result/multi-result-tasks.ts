@@ -1,4 +1,4 @@
-import type { LeaseId } from '../../contract/task.js';
+import type { LeaseId } from '../../base/contract/task.js';
 import { ErrorSnapshot } from '../error-snapshot.js';
 import { pauseTimer, resumeTimer } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';

@@ -1,5 +1,5 @@
-import { type ObservableReceiver, subscribeTo, type Teardown } from '../../interop/foreign-observable.js';
-import { estimateBytes } from '../../wire/estimate-bytes.js';
+import { type ObservableReceiver, subscribeTo, type Teardown } from '../../base/interop/foreign-observable.js';
+import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import { unwrapTransfer } from '../transfer.js';
 import { type EmitterPort, type Quota, ResultEmitter } from './result-emitter.js';
 

@@ -1,5 +1,5 @@
-import { endsReads, readStep, stepOf } from '../../interop/iterator-protocol.js';
-import type { TimeSlice } from '../../runtime/time-slice.js';
+import { endsReads, readStep, stepOf } from '../../base/interop/iterator-protocol.js';
+import type { TimeSlice } from '../../platform/time-slice.js';
 
 /** Receives the tasks that a puller has pulled. */
 export interface PulledSink {

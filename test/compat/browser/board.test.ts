@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { BehaviorSubject } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
-import { serveBoard } from '../../../src/board/serve-board.js';
+import { serveBoard } from '../../../src/addons/monitor/board/serve-board.js';
 import { hostMember, WITH_HOSTS } from '../../support/host-status.js';
 import { startBrowser } from './support/browsers.js';
 

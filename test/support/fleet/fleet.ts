@@ -5,7 +5,7 @@ import type { InlineClient, InlineMessage, InlineNats, InlineNatsOptions, LinkFa
 import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { expect, onTestFinished, vi } from 'vitest';
-import { StreamStore } from '../../../src/testing/nats/stream-store.js';
+import { StreamStore } from '../../../src/addons/testing/nats/stream-store.js';
 import { latest, workersIn } from '../mission.js';
 
 /** A task that says what its solver does. Its result is its name; several are `name#0`, `name#1` and so on. */

@@ -1,4 +1,4 @@
-import type { LeaseId } from '../../../src/contract/task.js';
+import type { LeaseId } from '../../../src/base/contract/task.js';
 import type { Command, PlanEvent } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';

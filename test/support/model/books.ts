@@ -1,4 +1,4 @@
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { type PlanState, unsettled } from '../../../src/dispatch/plan/model/plan-state.js';
 import { must } from './broken.js';

@@ -1,4 +1,4 @@
-import type { Member, MemberState } from '../../../src/contract/quorum.js';
+import type { Member, MemberState } from '../../../src/base/contract/quorum.js';
 import { type CrewSize, growth, surplus, targetSize } from '../../../src/crew/crew-size.js';
 import { replacement } from '../../../src/crew/restart-policy.js';
 import { must } from './broken.js';

@@ -1,5 +1,5 @@
-import type { TaskContext } from '../../../src/contract/solver.js';
-import type { WorkerId } from '../../../src/contract/task.js';
+import type { TaskContext } from '../../../src/base/contract/solver.js';
+import type { WorkerId } from '../../../src/base/contract/task.js';
 
 /** What happens to an attempt: it fails, it hangs until it is told to stop, it hangs and ignores that, or it ends its worker. */
 export type Trial = 'fails' | 'hangs' | 'is deaf' | 'kills';

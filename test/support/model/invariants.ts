@@ -1,4 +1,5 @@
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import { WorkerLostError } from '../../../src/base/errors/error-classes.js';
 import { isHead } from '../../../src/dispatch/plan/model/advance-ordered-head.js';
 import {
   ABANDONED,
@@ -8,8 +9,7 @@ import {
 } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-room.js';
 import { nextReadyTask } from '../../../src/dispatch/plan/rules/ready-tasks.js';
-import { WorkerLostError } from '../../../src/errors/error-classes.js';
-import { NO_KEY } from '../../../src/queue/key-and-priority.js';
+import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { must } from './broken.js';
 import { tasksIn, tasksOf } from './copy-plan.js';
 

@@ -1,19 +1,19 @@
-import type { SolverModule } from '../../../src/contract/solver.js';
-import type { LeaseId } from '../../../src/contract/task.js';
-import type { Link, LinkEvents, OpenLink } from '../../../src/link/link.js';
-import { packDown, unpackDown } from '../../../src/wire/frame-codec.js';
-import { AnswerReader } from '../../../src/wire/outbox-reader.js';
+import type { SolverModule } from '../../../src/base/contract/solver.js';
+import type { LeaseId } from '../../../src/base/contract/task.js';
+import { isPacked, type Packed } from '../../../src/base/serialization/value-format.js';
+import { ValueWriter } from '../../../src/base/serialization/value-writer.js';
+import { packDown, unpackDown } from '../../../src/base/wire/frame-codec.js';
+import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
 import {
   createLeaseBlock,
   markAborted,
   type RunningLease,
   runningLeases,
-} from '../../../src/wire/shared-lease-state.js';
-import { createSharedBuffer, ThreadMemory } from '../../../src/wire/shared-memory.js';
-import { RevocableTasks } from '../../../src/wire/task-claims.js';
-import { isPacked, type Packed } from '../../../src/wire/value-format.js';
-import { ValueWriter } from '../../../src/wire/value-writer.js';
-import type { DownFrame, UpFrame } from '../../../src/wire/worker-frames.js';
+} from '../../../src/base/wire/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/base/wire/shared-memory.js';
+import { RevocableTasks } from '../../../src/base/wire/task-claims.js';
+import type { DownFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
+import type { Link, LinkEvents, OpenLink } from '../../../src/crew/link/link.js';
 import { SolverRuntime } from '../../../src/worker/solver-runtime.js';
 
 /** Returns a random integer that is at least 0 and less than `below`. */

@@ -1,4 +1,4 @@
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import type { Books } from './books.js';

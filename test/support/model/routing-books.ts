@@ -1,10 +1,10 @@
-import type { Marks, Task } from '../../../src/contract/task.js';
-import type { Routing } from '../../../src/contract/task-queue.js';
+import type { Marks, Task } from '../../../src/base/contract/task.js';
+import type { Routing } from '../../../src/base/contract/task-queue.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import type { Feed, PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom } from '../../../src/dispatch/plan/model/result-room.js';
-import { NO_KEY } from '../../../src/queue/key-and-priority.js';
-import { byRank } from '../../../src/queue/routing/entry.js';
+import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { byRank } from '../../../src/dispatch/queue/routing/entry.js';
 import { must } from './broken.js';
 import { entriesOf, tasksIn, tasksOf } from './copy-plan.js';
 import type { TaskScript, WorldScript } from './script.js';

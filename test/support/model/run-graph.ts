@@ -1,9 +1,9 @@
-import { createPool } from '../../../src/compose/create-pool.js';
-import type { KeyAndPriority, Task } from '../../../src/contract/task.js';
-import { checkPoolOptions } from '../../../src/options/check-options.js';
+import type { KeyAndPriority, Task } from '../../../src/base/contract/task.js';
+import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { retryAfter } from '../../../src/dispatch/retry-policy.js';
+import { checkPoolOptions } from '../../../src/pool/options/check-options.js';
 import type { Ending, PoolCore } from '../../../src/pool/pool-types.js';
-import { retryAfter } from '../../../src/pool/retry-policy.js';
-import { NO_KEY } from '../../../src/queue/key-and-priority.js';
+import { createPool } from '../../../src/pool/topology.js';
 import { orderedSink } from '../../../src/results/ordered-sink.js';
 import type { ResultSink, SinkEvents } from '../../../src/results/result-sink.js';
 import { type GraphSolver, graphSolver, type Node, type Start } from './graph-solver.js';

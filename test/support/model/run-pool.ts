@@ -1,10 +1,10 @@
-import { createPool } from '../../../src/compose/create-pool.js';
-import type { PoolStatus } from '../../../src/contract/pool-status.js';
-import type { MemberState } from '../../../src/contract/quorum.js';
-import type { TaskContext } from '../../../src/contract/solver.js';
-import { checkPoolOptions } from '../../../src/options/check-options.js';
+import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
+import type { MemberState } from '../../../src/base/contract/quorum.js';
+import type { TaskContext } from '../../../src/base/contract/solver.js';
+import { retryAfter } from '../../../src/dispatch/retry-policy.js';
+import { checkPoolOptions } from '../../../src/pool/options/check-options.js';
 import type { Ending, FeedHandle, PoolCore } from '../../../src/pool/pool-types.js';
-import { retryAfter } from '../../../src/pool/retry-policy.js';
+import { createPool } from '../../../src/pool/topology.js';
 import type { ResultSink, SinkEvents } from '../../../src/results/result-sink.js';
 import { type Jitter, jitterLinks, type Random } from './jitter-links.js';
 import { type TinySource, tinySource } from './tiny-source.js';

@@ -1,6 +1,6 @@
-import type { Rerun } from '../../../src/contract/pool-options.js';
-import type { Marks } from '../../../src/contract/task.js';
-import type { Routing } from '../../../src/contract/task-queue.js';
+import type { Rerun } from '../../../src/base/contract/pool-options.js';
+import type { Marks } from '../../../src/base/contract/task.js';
+import type { Routing } from '../../../src/base/contract/task-queue.js';
 
 /** What one task does. It is the same on every path through a world. */
 export interface TaskScript {

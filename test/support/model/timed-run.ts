@@ -1,9 +1,9 @@
 import { type SchedulerLike, VirtualAction, VirtualTimeScheduler } from 'rxjs';
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
 import type { FeedPorts } from '../../../src/dispatch/feed-ports.js';
-import { retryAfter } from '../../../src/pool/retry-policy.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
+import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 import { type TimedJob, TimedWorker } from './timed-worker.js';
 
 export interface TimedPlan {

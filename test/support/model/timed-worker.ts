@@ -1,6 +1,6 @@
-import { encodeError } from '../../../src/wire/encode-error.js';
-import { type RunningLease, tagOf } from '../../../src/wire/shared-lease-state.js';
-import type { DownFrame, OutcomesFrame, TasksFrame } from '../../../src/wire/worker-frames.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
+import { type RunningLease, tagOf } from '../../../src/base/wire/shared-lease-state.js';
+import type { DownFrame, OutcomesFrame, TasksFrame } from '../../../src/base/wire/worker-frames.js';
 
 export interface TimedJob {
   readonly name: string;

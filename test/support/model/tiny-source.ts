@@ -1,4 +1,4 @@
-import type { OpenSource, SourceSink } from '../../../src/contract/source.js';
+import type { OpenSource, SourceSink } from '../../../src/base/contract/source.js';
 import type { Random } from './jitter-links.js';
 
 /** A source over an array that also checks how the pool uses it. */

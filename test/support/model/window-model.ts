@@ -1,12 +1,12 @@
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom } from '../../../src/dispatch/plan/model/result-room.js';
 import { type WindowState, windowsOf } from '../../../src/dispatch/plan/model/window-state.js';
 import { queueOf } from '../../../src/dispatch/plan/windows/fill-windows.js';
-import { NO_KEY } from '../../../src/queue/key-and-priority.js';
-import { Regroup } from '../../../src/queue/windows/waiting-windows.js';
+import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { Regroup } from '../../../src/dispatch/queue/windows/waiting-windows.js';
 import type { Books } from './books.js';
 import { must } from './broken.js';
 import { tasksOf } from './copy-plan.js';

@@ -1,4 +1,4 @@
-import type { MemberState } from '../../../src/contract/quorum.js';
+import type { MemberState } from '../../../src/base/contract/quorum.js';
 import type { WorkerPhase } from '../../../src/crew/worker-slot.js';
 import type { TaskScript } from './script.js';
 

@@ -1,5 +1,6 @@
-import type { Member } from '../../../src/contract/quorum.js';
-import type { LeaseId, Task } from '../../../src/contract/task.js';
+import type { Member } from '../../../src/base/contract/quorum.js';
+import type { LeaseId, Task } from '../../../src/base/contract/task.js';
+import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import type {
   Children,
   Command,
@@ -10,12 +11,11 @@ import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import { newPlanState, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { hasAbandoned, isQuiet, wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
+import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { scanTimeouts, type TimeoutScanResult } from '../../../src/dispatch/timeout-scan.js';
-import { NO_KEY } from '../../../src/queue/key-and-priority.js';
-import { makeQueue } from '../../../src/queue/make-queue.js';
 import { quorumOf } from '../../../src/quorum/quorum-members.js';
 import { type RunProgress, type Verdict, verdict } from '../../../src/quorum/termination.js';
-import { tagOf } from '../../../src/wire/shared-lease-state.js';
 import { checkAnswers } from './answers.js';
 import { blameFor, checkBlame } from './blame.js';
 import { Books } from './books.js';

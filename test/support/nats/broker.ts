@@ -1,7 +1,7 @@
 import type { InlineNats } from 'rearguard/testing';
 import { onTestFinished } from 'vitest';
-import type { Broker, Reply, StreamInfo } from '../../../src/contract/broker.js';
-import { natsConnector } from '../../../src/nats/broker/nats-connector.js';
+import { natsConnector } from '../../../src/addons/nats/broker/nats-connector.js';
+import type { Broker, Reply, StreamInfo } from '../../../src/base/contract/broker.js';
 
 /** Connects for the time of one test. */
 export function connectBroker(given: Parameters<typeof natsConnector>[0] | InlineNats) {

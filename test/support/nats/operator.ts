@@ -1,8 +1,8 @@
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { expect, onTestFinished, vi } from 'vitest';
-import { decode } from '../../../src/nats/protocol/codec.js';
-import { readPacket } from '../../../src/nats/protocol/packet.js';
+import { decode } from '../../../src/addons/nats/protocol/codec.js';
+import { readPacket } from '../../../src/addons/nats/protocol/packet.js';
 
 /** Looks at the server and changes it by hand, until the test ends. */
 export async function operator(url: string): Promise<JetStreamManager> {

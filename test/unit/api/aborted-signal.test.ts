@@ -3,11 +3,11 @@ import { natsPool } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { concat, defer, lastValueFrom, type Observable, of, range, Subject, startWith, tap } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { openPool } from '../../../src/api/open-pool.js';
-import { solveWith } from '../../../src/api/solve-with.js';
-import { workerPool } from '../../../src/api/worker-pool.js';
-import type { Scheduler } from '../../../src/contract/scheduler.js';
+import type { Scheduler } from '../../../src/base/contract/scheduler.js';
 import { fromDemand, fromThread } from '../../../src/index.js';
+import { openPool } from '../../../src/pool/api/open-pool.js';
+import { solveWith } from '../../../src/pool/api/solve-with.js';
+import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { browserObservable } from '../../support/foreign.js';
 
 const reason = new Error('not any more');

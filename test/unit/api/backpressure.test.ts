@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { OptionError, openPool, type Pool, PoolClosedError, type Solve } from '../../../src/index.js';
-import { settled } from '../source/settled.js';
+import { settled } from '../scheduler/settled.js';
 
 const pools: Pool<never, unknown>[] = [];
 

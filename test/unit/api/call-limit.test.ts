@@ -1,6 +1,6 @@
 import { type OpenPoolOptions, openPool, QueueFullError } from 'rearguard';
 import { afterEach, describe, expect, test } from 'vitest';
-import { settled } from '../source/settled.js';
+import { settled } from '../scheduler/settled.js';
 
 /** A pool on this thread whose tasks run until `finish` is called. */
 function held(options: OpenPoolOptions) {

@@ -1,12 +1,12 @@
 import { inlineWorker } from 'rearguard/testing';
 import { BehaviorSubject, NEVER, take, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { drainOnSignals } from '../../../src/api/drain-on-signals.js';
-import { openPool } from '../../../src/api/open-pool.js';
-import { workerPool } from '../../../src/api/worker-pool.js';
-import { OptionError } from '../../../src/errors/error-classes.js';
-import { drainOn } from '../../../src/runtime/node/drain-on-signal.js';
-import type { Signals } from '../../../src/runtime/platform-types.js';
+import { OptionError } from '../../../src/base/errors/error-classes.js';
+import { drainOn } from '../../../src/platform/node/drain-on-signal.js';
+import type { Signals } from '../../../src/platform/platform-types.js';
+import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
+import { openPool } from '../../../src/pool/api/open-pool.js';
+import { workerPool } from '../../../src/pool/api/worker-pool.js';
 
 const NUMBERS: Record<string, number> = { SIGINT: 2, SIGTERM: 15, SIGHUP: 1 };
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { newPlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { recordServiceTime } from '../../../src/dispatch/plan/model/task-cost.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { all, latest } from '../../support/mission.js';
 
 const solvers = {

@@ -2,8 +2,8 @@ import { getEventListeners } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { openPool } from '../../../src/api/open-pool.js';
-import type { Pool } from '../../../src/api/pool.js';
+import { openPool } from '../../../src/pool/api/open-pool.js';
+import type { Pool } from '../../../src/pool/api/pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { OldController } from '../../support/foreign.js';
 

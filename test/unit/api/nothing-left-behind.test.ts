@@ -4,12 +4,12 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, Observable, type Subscriber, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { openPool } from '../../../src/api/open-pool.js';
-import type { Pool } from '../../../src/api/pool.js';
-import { solveWith } from '../../../src/api/solve-with.js';
-import { workerPool } from '../../../src/api/worker-pool.js';
-import type { Scheduler } from '../../../src/contract/scheduler.js';
+import type { Scheduler } from '../../../src/base/contract/scheduler.js';
 import { fromDemand } from '../../../src/index.js';
+import { openPool } from '../../../src/pool/api/open-pool.js';
+import type { Pool } from '../../../src/pool/api/pool.js';
+import { solveWith } from '../../../src/pool/api/solve-with.js';
+import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { type Behind, browserObservable, draftObservable, oldRxObservable } from '../../support/foreign.js';
 

@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { all, expectConservation, latest, until } from '../../support/mission.js';
-import { settled } from '../source/settled.js';
+import { settled } from '../scheduler/settled.js';
 
 const pools: Pool<number, number>[] = [];
 

@@ -4,10 +4,10 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, NEVER, Observable } from 'rxjs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { drainOnSignals } from '../../../src/api/drain-on-signals.js';
-import { openPool } from '../../../src/api/open-pool.js';
-import { workerPool } from '../../../src/api/worker-pool.js';
-import { onAbort } from '../../../src/interop/abort-listeners.js';
+import { onAbort } from '../../../src/base/interop/abort-listeners.js';
+import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
+import { openPool } from '../../../src/pool/api/open-pool.js';
+import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 
 const patient = inlineWorker(

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ArrayQueue } from '../../../src/collections/array-queue.js';
+import { ArrayQueue } from '../../../src/base/collections/array-queue.js';
 import { runs } from '../../support/property-runs.js';
 
 it('gives back what it was given, in order, whatever comes between', () => {

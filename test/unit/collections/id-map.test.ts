@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { IdMap } from '../../../src/collections/id-map.js';
+import { IdMap } from '../../../src/base/collections/id-map.js';
 import { runs } from '../../support/property-runs.js';
 
 /** Ids that are close to each other and ids that are far apart. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { SortedIds } from '../../../src/collections/ids-by-load.js';
+import { SortedIds } from '../../../src/base/collections/ids-by-load.js';
 
 it.each([10, 3_000])('keeps up to %i ids in the order of a sorted list, while it grows and shrinks', (most) => {
   const ids = new SortedIds();

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { SmallSet } from '../../../src/collections/small-set.js';
+import { SmallSet } from '../../../src/base/collections/small-set.js';
 
 it('a small set has the members of a Set, in the same order', () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(3)), { maxLength: 40, size: 'max' });

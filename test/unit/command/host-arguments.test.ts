@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { readArguments } from '../../../src/command/host/host-arguments.js';
-import { HOST_HELP } from '../../../src/command/host/host-help.js';
-import { UsageError } from '../../../src/runtime/node/command-line.js';
+import { UsageError } from '../../../src/addons/command/command-line.js';
+import { readArguments } from '../../../src/addons/command/host/host-arguments.js';
+import { HOST_HELP } from '../../../src/addons/command/host/host-help.js';
 
 const read = (line: string, env: { NATS_PASSWORD?: string } = {}) => readArguments(line.split(' '), env);
 

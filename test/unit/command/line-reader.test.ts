@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readLines, UndecodableLine } from '../../../src/command/run/line-reader.js';
+import { readLines, UndecodableLine } from '../../../src/addons/command/run/line-reader.js';
 
 /** Reads a text that comes in pieces of these lengths, again and again. */
 async function linesOf(bytes: Uint8Array, lengths: readonly number[]): Promise<unknown[]> {

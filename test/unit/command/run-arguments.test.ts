@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { RUN_HELP, readRunArguments } from '../../../src/command/run/run-arguments.js';
-import { UsageError } from '../../../src/runtime/node/command-line.js';
+import { UsageError } from '../../../src/addons/command/command-line.js';
+import { RUN_HELP, readRunArguments } from '../../../src/addons/command/run/run-arguments.js';
 
 const read = (line: string) => readRunArguments(line.split(' '));
 

@@ -1,9 +1,9 @@
 import { VirtualTimeScheduler } from 'rxjs';
-import type { LeaseId } from '../../../src/contract/task.js';
+import type { LeaseId } from '../../../src/base/contract/task.js';
+import type { RunningLease } from '../../../src/base/wire/shared-lease-state.js';
+import type { DownFrame, MemoryUse } from '../../../src/base/wire/worker-frames.js';
 import { Crew, type CrewConfig } from '../../../src/crew/crew.js';
-import type { Link, LinkEvents, Loss } from '../../../src/link/link.js';
-import type { RunningLease } from '../../../src/wire/shared-lease-state.js';
-import type { DownFrame, MemoryUse } from '../../../src/wire/worker-frames.js';
+import type { Link, LinkEvents, Loss } from '../../../src/crew/link/link.js';
 
 /** A fake worker that the test controls. */
 export class FakeLink implements Link {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { lossOf } from '../../../src/crew/link/thread/thread-failure.js';
 import { forcedLoss, isOwnFault, replacement } from '../../../src/crew/restart-policy.js';
-import { lossOf } from '../../../src/link/thread/thread-failure.js';
 
 describe('the replacement of a lost worker', () => {
   it('comes at once, after 50 ms the second time in a row, and never after the third', () => {

@@ -1,4 +1,4 @@
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { Planning } from './plan-driver.js';
 

@@ -1,9 +1,9 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import type { KeyAndPriority } from '../../../src/contract/task.js';
+import type { KeyAndPriority } from '../../../src/base/contract/task.js';
+import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
-import { makeQueue } from '../../../src/queue/make-queue.js';
-import type { TasksFrame } from '../../../src/wire/worker-frames.js';
+import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 
 const BROKEN = new Error('the key broke');
 

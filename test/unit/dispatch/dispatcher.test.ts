@@ -1,13 +1,13 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import type { LeaseId, Task } from '../../../src/contract/task.js';
+import type { LeaseId, Task } from '../../../src/base/contract/task.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
+import { type RunningLease, tagOf } from '../../../src/base/wire/shared-lease-state.js';
+import type { DownFrame, OutcomesFrame, TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
 import type { FeedPorts } from '../../../src/dispatch/feed-ports.js';
 import type { FeedConfig } from '../../../src/dispatch/plan/model/plan-state.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
-import { encodeError } from '../../../src/wire/encode-error.js';
-import { type RunningLease, tagOf } from '../../../src/wire/shared-lease-state.js';
-import type { DownFrame, OutcomesFrame, TasksFrame } from '../../../src/wire/worker-frames.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 
 const NO_LIMIT = { timeout: undefined, hasTimeouts: false };
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { hasAbandoned, isQuiet, wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
-import { makeQueue } from '../../../src/queue/make-queue.js';
+import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 
 /** Creates at least two workers and tasks whose key is their first letter. Worker 1 has the first task. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { PlanConfig } from '../../../src/dispatch/plan/model/plan-state.js';
-import { routingOf } from '../../../src/options/routing-option-rules.js';
-import { RoutingQueue } from '../../../src/queue/routing/routing-queue.js';
+import { RoutingQueue } from '../../../src/dispatch/queue/routing/routing-queue.js';
+import { routingOf } from '../../../src/pool/options/routing-option-rules.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 
 const [GPU, ANY] = [1, 2];

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import {
   abandonLeases,
   assignLeases,
@@ -8,7 +9,6 @@ import {
   taskOf,
 } from '../../../src/dispatch/plan/model/leases.js';
 import { newWorkerLedger } from '../../../src/dispatch/plan/model/worker-ledger.js';
-import { tagOf } from '../../../src/wire/shared-lease-state.js';
 import { taskOf as someTask } from '../queue/make-task.js';
 
 const TERMS = { at: 0, graceMs: 1000 };

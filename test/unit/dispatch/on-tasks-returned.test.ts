@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
-import { makeQueue } from '../../../src/queue/make-queue.js';
+import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { checkPlan } from '../../support/model/invariants.js';
 import { runs } from '../../support/property-runs.js';
 import { leases, ofType, Planning } from './plan-driver.js';

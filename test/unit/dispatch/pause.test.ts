@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import { wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 
 /** Number of streams, calls or workers. It is large enough to expose a walk over all of them. */

@@ -1,4 +1,4 @@
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type {
   Children,
   Command,
@@ -14,7 +14,7 @@ import {
   type WorkerLedger,
 } from '../../../src/dispatch/plan/model/plan-state.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 
 /** An answer of a worker: `count` consecutive leases from `first`. Exceptions are listed by position. */
 export interface Answering {

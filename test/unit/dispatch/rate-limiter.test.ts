@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { VirtualAction, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import type { Rate } from '../../../src/contract/pool-options.js';
-import type { Task } from '../../../src/contract/task.js';
+import type { Rate } from '../../../src/base/contract/pool-options.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
 import type { PlanConfig } from '../../../src/dispatch/plan/model/plan-state.js';
 import {
@@ -14,8 +15,7 @@ import {
   remainingInWindow,
 } from '../../../src/dispatch/plan/model/rate-limiter.js';
 import { wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
-import type { TasksFrame } from '../../../src/wire/worker-frames.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { runs } from '../../support/property-runs.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import type { LeaseId, Task, WorkerId } from '../../../src/contract/task.js';
+import type { LeaseId, Task, WorkerId } from '../../../src/base/contract/task.js';
 import { isHead } from '../../../src/dispatch/plan/model/advance-ordered-head.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom, resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-room.js';
-import { makeQueue } from '../../../src/queue/make-queue.js';
+import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { orderedSink } from '../../../src/results/ordered-sink.js';
 import type { ResultSink } from '../../../src/results/result-sink.js';
 import { recordingSink } from '../results/sink-recorder.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import type { PartsRun } from '../../../src/base/wire/worker-frames.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
-import type { PartsRun } from '../../../src/wire/worker-frames.js';
 import { leases, ofType, Planning, valuesOf } from './plan-driver.js';
 
 /** Creates stream 1 with tasks `a`, `b`, `c` … and one worker. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { type RunningLease, tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import { scanTimeouts, type TimeoutScanResult } from '../../../src/dispatch/timeout-scan.js';
-import { type RunningLease, tagOf } from '../../../src/wire/shared-lease-state.js';
 import { Planning } from './plan-driver.js';
 
 const NOW = 10_000;

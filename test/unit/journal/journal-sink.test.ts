@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
-import { JournalSink, type SinkRun } from '../../../src/journal/journal-sink.js';
-import { TakenOutcomes } from '../../../src/journal/taken-outcomes.js';
-import { TaskNames } from '../../../src/journal/task-names.js';
-import { checkSolveOptions } from '../../../src/options/check-options.js';
+import { JournalSink, type SinkRun } from '../../../src/addons/journal/journal-sink.js';
+import { TakenOutcomes } from '../../../src/addons/journal/taken-outcomes.js';
+import { TaskNames } from '../../../src/addons/journal/task-names.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import { checkSolveOptions } from '../../../src/pool/options/check-options.js';
 import { makeSink } from '../../../src/results/make-sink.js';
 
 const task = (index: number) => ({ id: index, index, value: index, attempts: 0, leasedAt: 1 }) as Task;

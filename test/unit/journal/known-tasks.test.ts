@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DONE, NameSet, NEW, NumberSet, SEEN } from '../../../src/journal/known-tasks.js';
+import { DONE, NameSet, NEW, NumberSet, SEEN } from '../../../src/addons/journal/known-tasks.js';
 
 describe('numbers', () => {
   it('are found again, and so is the next one that is missing', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { TaskContext } from '../../../src/contract/solver.js';
-import { tagOf } from '../../../src/wire/shared-lease-state.js';
+import type { TaskContext } from '../../../src/base/contract/solver.js';
+import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import { abort, broadcast, gate, settled, stop, stopNow, tasks } from '../worker/manual-solver-runtime.js';
 import { watch } from './watched-inline-link.js';
 

@@ -1,11 +1,11 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { SchedulerThread } from '../../../src/link/scheduler-link.js';
-import { schedulerThread } from '../../../src/link/thread/scheduler-thread.js';
-import type { ThreadEvents } from '../../../src/runtime/platform-types.js';
-import { unpack } from '../../../src/wire/pack-values.js';
-import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/wire/scheduler-frames.js';
-import type { Packed } from '../../../src/wire/value-format.js';
+import { unpack } from '../../../src/base/serialization/pack-values.js';
+import type { Packed } from '../../../src/base/serialization/value-format.js';
+import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
+import type { SchedulerThread } from '../../../src/crew/link/scheduler-link.js';
+import { schedulerThread } from '../../../src/crew/link/thread/scheduler-thread.js';
+import type { ThreadEvents } from '../../../src/platform/platform-types.js';
 
 /** The thread of the current test. It does nothing by itself. */
 const fake = vi.hoisted(() => ({ current: undefined as FakeThread | undefined, warnings: [] as string[] }));
@@ -45,7 +45,7 @@ class FakeThread {
   }
 }
 
-vi.mock('../../../src/runtime/threads-js/spawn-control.js', () => ({
+vi.mock('../../../src/platform/threads-js/spawn-control.js', () => ({
   moved: (port: object) => port,
   spawnControl: () => ({
     control: Promise.resolve({

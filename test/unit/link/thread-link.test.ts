@@ -1,17 +1,17 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Link, Loss } from '../../../src/link/link.js';
-import { threadLinks } from '../../../src/link/thread/thread-link.js';
-import { NodeLingeringThreads } from '../../../src/runtime/node/lingering-threads.js';
-import type { ThreadEvents } from '../../../src/runtime/platform-types.js';
-import { encodeError } from '../../../src/wire/encode-error.js';
-import type { WorkerInit } from '../../../src/wire/handshake.js';
-import { unpack } from '../../../src/wire/pack-values.js';
-import { type LeaseBlock, tagOf } from '../../../src/wire/shared-lease-state.js';
-import { ThreadMemory } from '../../../src/wire/shared-memory.js';
-import { TaskClaims } from '../../../src/wire/task-claims.js';
-import type { Packed } from '../../../src/wire/value-format.js';
-import type { DownFrame, UpFrame } from '../../../src/wire/worker-frames.js';
+import { unpack } from '../../../src/base/serialization/pack-values.js';
+import type { Packed } from '../../../src/base/serialization/value-format.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
+import type { WorkerInit } from '../../../src/base/wire/handshake.js';
+import { type LeaseBlock, tagOf } from '../../../src/base/wire/shared-lease-state.js';
+import { ThreadMemory } from '../../../src/base/wire/shared-memory.js';
+import { TaskClaims } from '../../../src/base/wire/task-claims.js';
+import type { DownFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
+import type { Link, Loss } from '../../../src/crew/link/link.js';
+import { threadLinks } from '../../../src/crew/link/thread/thread-link.js';
+import { NodeLingeringThreads } from '../../../src/platform/node/lingering-threads.js';
+import type { ThreadEvents } from '../../../src/platform/platform-types.js';
 import { isAborted, markBegun } from '../../../src/worker/lease-state-writer.js';
 import { tasks } from '../worker/manual-solver-runtime.js';
 
@@ -78,7 +78,7 @@ class FakeThread {
   }
 }
 
-vi.mock('../../../src/runtime/threads-js/spawn-control.js', () => ({
+vi.mock('../../../src/platform/threads-js/spawn-control.js', () => ({
   moved: (port: object) => port,
   spawnControl: () => {
     const { current } = thread;

@@ -1,9 +1,9 @@
-import type { LinkFault } from '../../../src/contract/link-fault.js';
-import type { Solve, SolverHooks } from '../../../src/contract/solver.js';
-import { type InlineLinkConfig, inlineLinks } from '../../../src/link/inline/inline-link.js';
-import type { Link, Loss } from '../../../src/link/link.js';
-import type { RunningLease } from '../../../src/wire/shared-lease-state.js';
-import type { UpFrame } from '../../../src/wire/worker-frames.js';
+import type { LinkFault } from '../../../src/base/contract/link-fault.js';
+import type { Solve, SolverHooks } from '../../../src/base/contract/solver.js';
+import type { RunningLease } from '../../../src/base/wire/shared-lease-state.js';
+import type { UpFrame } from '../../../src/base/wire/worker-frames.js';
+import { type InlineLinkConfig, inlineLinks } from '../../../src/crew/link/inline/inline-link.js';
+import type { Link, Loss } from '../../../src/crew/link/link.js';
 
 interface Given extends Partial<InlineLinkConfig> {
   readonly hooks?: SolverHooks;

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Broker } from '../../../src/contract/broker.js';
-import { Channel } from '../../../src/nats/protocol/channel.js';
-import { packetListener } from '../../../src/nats/protocol/packet.js';
-import { WINDOW_BYTES } from '../../../src/nats/protocol/send-window.js';
+import { Channel } from '../../../src/addons/nats/protocol/channel.js';
+import { packetListener } from '../../../src/addons/nats/protocol/packet.js';
+import { WINDOW_BYTES } from '../../../src/addons/nats/protocol/send-window.js';
+import type { Broker } from '../../../src/base/contract/broker.js';
 import { runs } from '../../support/property-runs.js';
 
 /** Two ends of a channel. The network keeps the order of packets, and loses those for which `isLost` holds. */

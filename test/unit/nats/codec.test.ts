@@ -1,7 +1,7 @@
 import { Serializer } from 'node:v8';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { decode, encode } from '../../../src/nats/protocol/codec.js';
+import { decode, encode } from '../../../src/addons/nats/protocol/codec.js';
 
 const copy = <V>(value: V): V => decode(encode(value)) as V;
 

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { JetStreamRequests } from '../../../src/nats/broker/jetstream-requests.js';
-import { natsStream } from '../../../src/nats/broker/nats-stream.js';
-import type { Session } from '../../../src/nats/broker/session.js';
+import { JetStreamRequests } from '../../../src/addons/nats/broker/jetstream-requests.js';
+import { natsStream } from '../../../src/addons/nats/broker/nats-stream.js';
+import type { Session } from '../../../src/addons/nats/broker/session.js';
 
 /** A stream behind a server that answers pings at once, and requests after `ms`. */
 function streamBehind(ms: number, answer: object) {

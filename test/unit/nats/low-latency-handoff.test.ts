@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LowLatencyHandoff } from '../../../src/nats/host/low-latency-handoff.js';
+import { LowLatencyHandoff } from '../../../src/addons/nats/host/low-latency-handoff.js';
 
 function watched() {
   const log: string[] = [];

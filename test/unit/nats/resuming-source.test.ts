@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ResumingSource } from '../../../src/nats/durable/resuming-source.js';
+import { ResumingSource } from '../../../src/addons/nats/durable/resuming-source.js';
 
 it('stays spent, although an iterator says so only once', () => {
   const inner = { request: vi.fn(), close: vi.fn(), dropped: 0, isSpent: vi.fn().mockReturnValueOnce(true) };

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Checkpoint, RunLedger } from '../../../src/nats/durable/run-ledger.js';
-import type { TaskName } from '../../../src/nats/protocol/messages.js';
+import { type Checkpoint, RunLedger } from '../../../src/addons/nats/durable/run-ledger.js';
+import type { TaskName } from '../../../src/addons/nats/protocol/messages.js';
 import { runs } from '../../support/property-runs.js';
 
 const TASKS = 20;

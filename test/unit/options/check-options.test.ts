@@ -2,14 +2,14 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { OptionError } from '../../../src/errors/error-classes.js';
+import { OptionError } from '../../../src/base/errors/error-classes.js';
 import {
   checkOutcomesOptions,
   checkPoolOptions,
   checkSolveOptions,
   checkTaskOptions,
   checkWorkerPoolOptions,
-} from '../../../src/options/check-options.js';
+} from '../../../src/pool/options/check-options.js';
 import { runs } from '../../support/property-runs.js';
 
 const defaults = { size: 4 };

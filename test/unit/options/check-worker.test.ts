@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, test } from 'vitest';
-import type { SolverModule } from '../../../src/contract/solver.js';
-import { OptionError } from '../../../src/errors/error-classes.js';
-import { inlineLinks } from '../../../src/link/inline/inline-link.js';
-import { checkWorker } from '../../../src/options/check-options.js';
+import type { SolverModule } from '../../../src/base/contract/solver.js';
+import { OptionError } from '../../../src/base/errors/error-classes.js';
+import { inlineLinks } from '../../../src/crew/link/inline/inline-link.js';
+import { checkWorker } from '../../../src/pool/options/check-options.js';
 
 const node = ['file:', 'data:'];
 const browser = ['http:', 'https:', 'blob:', 'data:'];

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkSolveOptions } from '../../../src/options/check-options.js';
+import { checkSolveOptions } from '../../../src/pool/options/check-options.js';
 
 it.each(['skip', 'repeat', 'fail'] as const)('rerun may be %s', (rerun) => {
   expect(checkSolveOptions({ rerun }).rerun).toBe(rerun);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DurationHistogram } from '../../../src/pool/status/histogram.js';
+import { DurationHistogram } from '../../../src/base/collections/histogram.js';
 import { TaskDurations } from '../../../src/pool/status/task-durations.js';
 import { taskOf } from '../queue/make-task.js';
 

@@ -2,7 +2,7 @@ import { fromDemand, type Outcome, openPool, PoolClosedError, type Scheduler, so
 import { inlineWorker } from 'rearguard/testing';
 import { concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { drainOnSignals } from '../../../src/api/drain-on-signals.js';
+import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
 
 const twice = inlineWorker((n: number) => n * 2);
 const pool = (options = {}) => openPool(twice, { size: 2, queueCapacity: 20, ...options });

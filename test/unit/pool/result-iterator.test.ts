@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Ending } from '../../../src/pool/pool-types.js';
-import { ResultIterator } from '../../../src/pool/result-iterator.js';
+import { ResultIterator } from '../../../src/pool/streams/result-iterator.js';
 import { pullBuffer } from '../../../src/results/pull-buffer.js';
 import type { ValueOutput } from '../../../src/results/result-sink.js';
-import { settled } from '../source/settled.js';
+import { settled } from '../scheduler/settled.js';
 
 /** A stream that the test controls. */
 class Stream {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
-import { retryAfter } from '../../../src/pool/retry-policy.js';
-import { NO_KEY } from '../../../src/queue/key-and-priority.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 
 const task = (attempts: number, losses = 0): Task => ({
   id: 1,

@@ -2,8 +2,8 @@ import { workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { NEVER, Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { SharedMissionRun } from '../../../src/pool/mission/share-run-among-subscribers.js';
 import type { FeedHandle, PoolCore } from '../../../src/pool/pool-types.js';
-import { SharedMissionRun } from '../../../src/pool/share-run-among-subscribers.js';
 import { expectConservation, latest } from '../../support/mission.js';
 import { waitUntil } from '../../support/wait-for.js';
 

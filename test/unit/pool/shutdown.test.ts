@@ -1,8 +1,8 @@
 import { inlineWorker } from 'rearguard/testing';
 import { BehaviorSubject } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { workerPool } from '../../../src/api/worker-pool.js';
-import type { MemberState } from '../../../src/contract/quorum.js';
+import type { MemberState } from '../../../src/base/contract/quorum.js';
+import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { PoolEngine } from '../../../src/pool/pool-engine.js';
 import { quorumOf } from '../../../src/quorum/quorum-members.js';
 import { latest } from '../../support/mission.js';

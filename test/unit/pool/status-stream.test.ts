@@ -1,6 +1,6 @@
 import { NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Phase, PoolStatus } from '../../../src/contract/pool-status.js';
+import type { Phase, PoolStatus } from '../../../src/base/contract/pool-status.js';
 import type { PoolCore } from '../../../src/pool/pool-types.js';
 import { statusStream } from '../../../src/pool/status/status-stream.js';
 import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';

@@ -2,8 +2,8 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { runs } from '../../support/property-runs.js';
 import { taskOf } from './make-task.js';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
-import type { TaskQueue } from '../../../src/contract/task-queue.js';
-import { FifoQueue } from '../../../src/queue/fifo-queue.js';
-import { KeyedQueue } from '../../../src/queue/keyed-queue.js';
-import { makeQueue } from '../../../src/queue/make-queue.js';
-import { PriorityQueue } from '../../../src/queue/priority-queue.js';
+import type { Task } from '../../../src/base/contract/task.js';
+import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
+import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
+import { KeyedQueue } from '../../../src/dispatch/queue/keyed-queue.js';
+import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
+import { PriorityQueue } from '../../../src/dispatch/queue/priority-queue.js';
 import { runs } from '../../support/property-runs.js';
 import { ids, taskOf } from './make-task.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Quorum } from '../../../src/contract/quorum.js';
+import type { Quorum } from '../../../src/base/contract/quorum.js';
 import { PoolMembership } from '../../../src/quorum/pool-members.js';
 
 function watched(): { attendance: PoolMembership; latest: () => string[] } {

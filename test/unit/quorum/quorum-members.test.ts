@@ -1,6 +1,6 @@
 import { map, type Observable, tap } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import type { MemberState, Quorum } from '../../../src/contract/quorum.js';
+import type { MemberState, Quorum } from '../../../src/base/contract/quorum.js';
 import { type MemberHandle, newMembership, quorumOf } from '../../../src/quorum/quorum-members.js';
 import { marbles } from './marbles.js';
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { FailedAttempt } from '../../../src/contract/outcome.js';
-import type { Task } from '../../../src/contract/task.js';
-import { type Attempt, AttemptObserver, type RunEvents } from '../../../src/report/attempt-observer.js';
+import { type Attempt, AttemptObserver, type RunEvents } from '../../../src/addons/monitor/report/attempt-observer.js';
+import type { FailedAttempt } from '../../../src/base/contract/outcome.js';
+import type { Task } from '../../../src/base/contract/task.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());

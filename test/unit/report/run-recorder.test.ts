@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { FailedAttempt } from '../../../src/contract/outcome.js';
-import type { Task } from '../../../src/contract/task.js';
-import type { Attempt } from '../../../src/report/attempt-observer.js';
-import { type RunRecord, RunRecorder } from '../../../src/report/run-recorder.js';
-import { TimeSeries } from '../../../src/report/time-series.js';
+import type { Attempt } from '../../../src/addons/monitor/report/attempt-observer.js';
+import { type RunRecord, RunRecorder } from '../../../src/addons/monitor/report/run-recorder.js';
+import { TimeSeries } from '../../../src/addons/monitor/report/time-series.js';
+import type { FailedAttempt } from '../../../src/base/contract/outcome.js';
+import type { Task } from '../../../src/base/contract/task.js';
 
 const taskOf = (value: unknown): Task => ({ value }) as Task;
 const attempt = (from: number, ms: number, rest: Partial<Attempt> = {}): Attempt => ({

@@ -1,9 +1,9 @@
 import { openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
-import { AttemptObserver } from '../../../src/report/attempt-observer.js';
-import { TraceWriter } from '../../../src/report/trace.js';
+import { AttemptObserver } from '../../../src/addons/monitor/report/attempt-observer.js';
+import { TraceWriter } from '../../../src/addons/monitor/report/trace.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 interface Event {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/contract/task.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import { type Processing, processingSink } from '../../../src/results/processing-sink.js';
 import { PushOutput } from '../../../src/results/push-output.js';
 import { runs } from '../../support/property-runs.js';

@@ -1,5 +1,5 @@
-import type { FailedAttempt } from '../../../src/contract/outcome.js';
-import type { Task } from '../../../src/contract/task.js';
+import type { FailedAttempt } from '../../../src/base/contract/outcome.js';
+import type { Task } from '../../../src/base/contract/task.js';
 import type { ResultSink, SinkEvents } from '../../../src/results/result-sink.js';
 import { taskOf } from '../queue/make-task.js';
 

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { BehaviorSubject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { PoolStatus } from '../../../src/contract/pool-status.js';
+import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
 import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/terminal.js';
 import { WITH_HOSTS } from '../../support/host-status.js';

@@ -2,7 +2,7 @@ import { type InlineNats, type InlineNatsOptions, inlineNats } from 'rearguard/t
 import { asyncScheduler } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
-import type { Broker } from '../../../src/contract/broker.js';
+import type { Broker } from '../../../src/base/contract/broker.js';
 
 const at = (ms: number, work: () => void) => asyncScheduler.schedule(work, ms);
 const ignore = (): void => undefined;

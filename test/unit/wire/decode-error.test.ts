@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { builtIn, decodeError } from '../../../src/wire/decode-error.js';
-import { encodeError } from '../../../src/wire/encode-error.js';
+import { builtIn, decodeError } from '../../../src/base/wire/decode-error.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
 
 afterEach(() => {
   vi.unstubAllGlobals();

@@ -1,8 +1,8 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decodeError } from '../../../src/wire/decode-error.js';
-import { encodeError } from '../../../src/wire/encode-error.js';
+import { decodeError } from '../../../src/base/wire/decode-error.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
 import { runs } from '../../support/property-runs.js';
 
 const across = (thrown: unknown): unknown => decodeError(structuredClone(encodeError(thrown)));

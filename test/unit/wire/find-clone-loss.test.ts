@@ -1,8 +1,8 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { findCloneLoss } from '../../../src/wire/find-clone-loss.js';
-import { snapshot } from '../../../src/wire/pack-values.js';
+import { findCloneLoss } from '../../../src/base/serialization/find-clone-loss.js';
+import { snapshot } from '../../../src/base/serialization/pack-values.js';
 
 class Hidden {
   readonly #value = 1;

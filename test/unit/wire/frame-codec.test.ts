@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { packDown, unpackDown } from '../../../src/wire/frame-codec.js';
-import { ValueWriter } from '../../../src/wire/value-writer.js';
-import type { DownFrame, TasksFrame } from '../../../src/wire/worker-frames.js';
+import { ValueWriter } from '../../../src/base/serialization/value-writer.js';
+import { packDown, unpackDown } from '../../../src/base/wire/frame-codec.js';
+import type { DownFrame, TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { runs } from '../../support/property-runs.js';
 
 const number = fc.maxSafeNat();

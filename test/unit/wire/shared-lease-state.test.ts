@@ -6,7 +6,7 @@ import {
   markAborted,
   runningLeases,
   tagOf,
-} from '../../../src/wire/shared-lease-state.js';
+} from '../../../src/base/wire/shared-lease-state.js';
 import { isAborted, markBegun, markEnded, pauseTimer, resumeTimer } from '../../../src/worker/lease-state-writer.js';
 
 const MOST = 2 ** 31 - 1;

@@ -5,8 +5,8 @@ import {
   MAX_REVOCATIONS,
   type SharedMemory,
   ThreadMemory,
-} from '../../../src/wire/shared-memory.js';
-import { RevocableTasks, TaskClaims } from '../../../src/wire/task-claims.js';
+} from '../../../src/base/wire/shared-memory.js';
+import { RevocableTasks, TaskClaims } from '../../../src/base/wire/task-claims.js';
 
 function bothSides(): { link: RevocableTasks; worker: TaskClaims } {
   const shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);

@@ -4,9 +4,9 @@ import { createHistogram } from 'node:perf_hooks';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { detach, snapshot, toMove, unpack, unpackAll } from '../../../src/wire/pack-values.js';
-import type { CloneRules } from '../../../src/wire/value-format.js';
-import { ValueWriter } from '../../../src/wire/value-writer.js';
+import { detach, snapshot, toMove, unpack, unpackAll } from '../../../src/base/serialization/pack-values.js';
+import type { CloneRules } from '../../../src/base/serialization/value-format.js';
+import { ValueWriter } from '../../../src/base/serialization/value-writer.js';
 import { runs } from '../../support/property-runs.js';
 
 /** Sends values in one message, and leaves out those that are refused. */

@@ -1,7 +1,7 @@
-import type { MakeTasks } from '../../../src/contract/thread-scheduler.js';
-import { decodeError } from '../../../src/wire/decode-error.js';
-import { detach } from '../../../src/wire/pack-values.js';
-import { readSchedulerFrame, type SchedulerUpFrame } from '../../../src/wire/scheduler-frames.js';
+import type { MakeTasks } from '../../../src/base/contract/thread-scheduler.js';
+import { detach } from '../../../src/base/serialization/pack-values.js';
+import { decodeError } from '../../../src/base/wire/decode-error.js';
+import { readSchedulerFrame, type SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../../../src/worker/scheduler/scheduler-runtime.js';
 
 /** A scheduler's thread whose clock and event loop the test controls. */

@@ -1,9 +1,9 @@
-import type { Solve, SolverHooks } from '../../../src/contract/solver.js';
-import type { WorkerInit } from '../../../src/wire/handshake.js';
-import { AnswerReader } from '../../../src/wire/outbox-reader.js';
-import { createLeaseBlock } from '../../../src/wire/shared-lease-state.js';
-import { isPacked } from '../../../src/wire/value-format.js';
-import type { DownFrame, MemoryUse, OutcomesFrame, TasksFrame, UpFrame } from '../../../src/wire/worker-frames.js';
+import type { Solve, SolverHooks } from '../../../src/base/contract/solver.js';
+import { isPacked } from '../../../src/base/serialization/value-format.js';
+import type { WorkerInit } from '../../../src/base/wire/handshake.js';
+import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
+import { createLeaseBlock } from '../../../src/base/wire/shared-lease-state.js';
+import type { DownFrame, MemoryUse, OutcomesFrame, TasksFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
 import type { MicrotaskGate } from '../../../src/worker/microtask-gate.js';
 import { SolverRuntime } from '../../../src/worker/solver-runtime.js';
 

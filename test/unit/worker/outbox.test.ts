@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeError } from '../../../src/wire/decode-error.js';
-import type { WorkerInit } from '../../../src/wire/handshake.js';
-import { AnswerReader } from '../../../src/wire/outbox-reader.js';
-import { createSharedBuffer, ThreadMemory } from '../../../src/wire/shared-memory.js';
-import type { Packed } from '../../../src/wire/value-format.js';
-import type { EncodedError, UpFrame } from '../../../src/wire/worker-frames.js';
+import type { Packed } from '../../../src/base/serialization/value-format.js';
+import { decodeError } from '../../../src/base/wire/decode-error.js';
+import type { WorkerInit } from '../../../src/base/wire/handshake.js';
+import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/base/wire/shared-memory.js';
+import type { EncodedError, UpFrame } from '../../../src/base/wire/worker-frames.js';
 import { Outbox } from '../../../src/worker/outbox.js';
 import { runs } from '../../support/property-runs.js';
 

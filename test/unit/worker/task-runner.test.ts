@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Solve, TaskContext } from '../../../src/contract/solver.js';
-import { encodeError } from '../../../src/wire/encode-error.js';
-import { markAborted, runningLeases, tagOf } from '../../../src/wire/shared-lease-state.js';
-import { createSharedBuffer, ThreadMemory } from '../../../src/wire/shared-memory.js';
-import { RevocableTasks } from '../../../src/wire/task-claims.js';
-import type { TasksFrame } from '../../../src/wire/worker-frames.js';
+import type { Solve, TaskContext } from '../../../src/base/contract/solver.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
+import { markAborted, runningLeases, tagOf } from '../../../src/base/wire/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/base/wire/shared-memory.js';
+import { RevocableTasks } from '../../../src/base/wire/task-claims.js';
+import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { MicrotaskGate } from '../../../src/worker/microtask-gate.js';
 import { abort, gate, settled, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
 

@@ -1,5 +1,5 @@
-import type { FailedAttempt } from '../../../contract/outcome.js';
-import type { Task } from '../../../contract/task.js';
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { Task } from '../../../base/contract/task.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import type { Command } from '../model/events-and-commands.js';
 import { settleKeys } from '../model/keys-of-abandoned-tasks.js';

@@ -1,4 +1,4 @@
-import type { Task } from '../../../contract/task.js';
+import type { Task } from '../../../base/contract/task.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { BrokenRule, Command, FailedAnswer, PlanEvent } from '../model/events-and-commands.js';

@@ -1,4 +1,4 @@
-import type { LeaseId, MultiResultState, Task } from '../../../contract/task.js';
+import type { LeaseId, MultiResultState, Task } from '../../../base/contract/task.js';
 import { trackInFlightOrder } from '../model/advance-ordered-head.js';
 import { changeFeed } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';

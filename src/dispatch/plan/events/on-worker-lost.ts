@@ -1,6 +1,6 @@
-import type { LeaseId, Task, WorkerId } from '../../../contract/task.js';
-import { WorkerLostError } from '../../../errors/error-classes.js';
-import type { Loss } from '../../../link/link.js';
+import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import { WorkerLostError } from '../../../base/errors/error-classes.js';
+import type { Loss } from '../../../crew/link/link.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { ABANDONED, type Feed, type PlanState, type WorkerLedger } from '../model/plan-state.js';

@@ -1,4 +1,4 @@
-import type { Task } from '../../../contract/task.js';
+import type { Task } from '../../../base/contract/task.js';
 import type { Feed, PlanState } from './plan-state.js';
 import type { ResultOrder } from './result-order.js';
 

@@ -1,4 +1,4 @@
-import type { FeedId } from '../../../contract/task.js';
+import type { FeedId } from '../../../base/contract/task.js';
 import type { Feed, PlanState, WorkerLedger } from './plan-state.js';
 
 /**

@@ -1,9 +1,9 @@
-import type { FailedAttempt } from '../../../contract/outcome.js';
-import type { Restored } from '../../../contract/source.js';
-import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../../../contract/task.js';
-import type { TransferList } from '../../../contract/transfer-list.js';
-import type { Loss } from '../../../link/link.js';
-import type { PartsRun } from '../../../wire/worker-frames.js';
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { Restored } from '../../../base/contract/source.js';
+import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { TransferList } from '../../../base/contract/transfer-list.js';
+import type { PartsRun } from '../../../base/wire/worker-frames.js';
+import type { Loss } from '../../../crew/link/link.js';
 import type { FeedConfig, FeedCounters } from './plan-state.js';
 
 /** A failed attempt, with the decision of the feed's retry rule. */

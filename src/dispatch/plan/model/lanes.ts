@@ -1,4 +1,4 @@
-import { IndexedPriorityQueue } from '../../../collections/indexed-priority-queue.js';
+import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
 import { newWindowState, type WindowState } from './window-state.js';
 import type { WorkerLedger } from './worker-ledger.js';
 

@@ -1,5 +1,5 @@
-import type { FeedId, LeaseId, Task } from '../../../contract/task.js';
-import { type RunningLease, tagOf } from '../../../wire/shared-lease-state.js';
+import type { FeedId, LeaseId, Task } from '../../../base/contract/task.js';
+import { type RunningLease, tagOf } from '../../../base/wire/shared-lease-state.js';
 import { ABANDONED, type Abandonment, type WorkerLedger } from './plan-state.js';
 
 /** Assigns tasks to a worker and returns the first of their consecutive leases. */

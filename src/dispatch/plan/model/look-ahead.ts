@@ -1,4 +1,4 @@
-import { SMALL_TASK_BYTES } from '../../../wire/estimate-bytes.js';
+import { SMALL_TASK_BYTES } from '../../../base/serialization/estimate-bytes.js';
 
 /** By default so many bytes may always wait for a worker. They are still in the processor's cache when they are sent. */
 const CACHED_BYTES = 2 * 2 ** 20;

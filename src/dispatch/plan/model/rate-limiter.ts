@@ -1,4 +1,4 @@
-import type { Rate } from '../../../contract/pool-options.js';
+import type { Rate } from '../../../base/contract/pool-options.js';
 
 /** A rate limit, with the tasks that were handed out recently. */
 export interface RateWindow extends Rate {

@@ -1,5 +1,5 @@
-import type { Task } from '../../../contract/task.js';
-import { estimateBytes, SMALL_TASK_BYTES } from '../../../wire/estimate-bytes.js';
+import type { Task } from '../../../base/contract/task.js';
+import { estimateBytes, SMALL_TASK_BYTES } from '../../../base/serialization/estimate-bytes.js';
 import { activeOrder } from './advance-ordered-head.js';
 import type { Feed } from './plan-state.js';
 

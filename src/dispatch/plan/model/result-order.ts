@@ -1,6 +1,6 @@
-import type { ArrayQueue } from '../../../collections/array-queue.js';
-import { RangeSet } from '../../../collections/range-set.js';
-import type { Task } from '../../../contract/task.js';
+import type { ArrayQueue } from '../../../base/collections/array-queue.js';
+import { RangeSet } from '../../../base/collections/range-set.js';
+import type { Task } from '../../../base/contract/task.js';
 
 /** Tracks which task may deliver its results next, in a feed whose results come in the order of its tasks. */
 export interface ResultOrder {

@@ -1,4 +1,4 @@
-import type { Task } from '../../../contract/task.js';
+import type { Task } from '../../../base/contract/task.js';
 import { activeOrder } from './advance-ordered-head.js';
 import type { Feed } from './plan-state.js';
 import { isFullByBytes, isStoppedByBytes } from './result-bytes.js';

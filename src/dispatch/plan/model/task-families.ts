@@ -1,5 +1,5 @@
-import { IdMap } from '../../../collections/id-map.js';
-import type { Task } from '../../../contract/task.js';
+import { IdMap } from '../../../base/collections/id-map.js';
+import type { Task } from '../../../base/contract/task.js';
 
 /**
  * Tasks that can be cancelled individually, by index. A task and its descendants share an index and form a family; each

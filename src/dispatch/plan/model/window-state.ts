@@ -1,5 +1,5 @@
-import type { FeedId, LeaseId, WorkerId } from '../../../contract/task.js';
-import { WaitingWindows } from '../../../queue/windows/waiting-windows.js';
+import type { FeedId, LeaseId, WorkerId } from '../../../base/contract/task.js';
+import { WaitingWindows } from '../../queue/windows/waiting-windows.js';
 
 /** What the plan must know of the option `window`. */
 export interface WindowRules {

@@ -1,5 +1,5 @@
-import { emptyArray } from '../../../collections/empty-array.js';
-import type { LeaseId, Task, WorkerId } from '../../../contract/task.js';
+import { emptyArray } from '../../../base/collections/empty-array.js';
+import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
 
 /** A worker and the tasks it holds. */
 export interface WorkerLedger {

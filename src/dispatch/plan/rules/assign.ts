@@ -1,4 +1,4 @@
-import type { Task, WorkerId } from '../../../contract/task.js';
+import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';

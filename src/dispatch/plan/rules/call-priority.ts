@@ -1,6 +1,6 @@
-import { FifoQueue } from '../../../queue/fifo-queue.js';
-import { goesBefore, PriorityQueue } from '../../../queue/priority-queue.js';
-import { WindowQueue } from '../../../queue/windows/window-queue.js';
+import { FifoQueue } from '../../queue/fifo-queue.js';
+import { goesBefore, PriorityQueue } from '../../queue/priority-queue.js';
+import { WindowQueue } from '../../queue/windows/window-queue.js';
 import { markForRanking } from '../model/change-tracking.js';
 import type { Feed, PlanState } from '../model/plan-state.js';
 

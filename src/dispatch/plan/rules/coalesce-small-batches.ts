@@ -1,4 +1,4 @@
-import type { FeedId } from '../../../contract/task.js';
+import type { FeedId } from '../../../base/contract/task.js';
 import { markForRanking } from '../model/change-tracking.js';
 import { type Feed, isFeedClosed, type PlanState, sourceDemand, type WorkerLedger } from '../model/plan-state.js';
 import { minBatch, PREFETCH_MS } from './batch-size.js';

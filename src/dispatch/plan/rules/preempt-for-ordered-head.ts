@@ -1,4 +1,4 @@
-import type { Task } from '../../../contract/task.js';
+import type { Task } from '../../../base/contract/task.js';
 import { taskError } from '../../task-errors.js';
 import { failForGood, recordFailure } from '../events/fail-attempt.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';

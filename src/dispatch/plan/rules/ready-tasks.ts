@@ -1,4 +1,4 @@
-import type { Task } from '../../../contract/task.js';
+import type { Task } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { type Lane, serves } from '../model/lanes.js';
 import { type Feed, isFeedClosed, type PlanState, type WorkerLedger } from '../model/plan-state.js';

@@ -1,4 +1,4 @@
-import type { LeaseId, MultiResultState, Task } from '../../../contract/task.js';
+import type { LeaseId, MultiResultState, Task } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markFeedChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';

@@ -1,7 +1,7 @@
-import type { FailedAttempt } from '../../../contract/outcome.js';
-import type { FeedId, Task, WorkerId } from '../../../contract/task.js';
-import type { Router } from '../../../queue/routing/router.js';
-import type { RoutingQueue } from '../../../queue/routing/routing-queue.js';
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { FeedId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { Router } from '../../queue/routing/router.js';
+import type { RoutingQueue } from '../../queue/routing/routing-queue.js';
 import { activeOrder, advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';

@@ -1,4 +1,4 @@
-import type { WorkerId } from '../../../contract/task.js';
+import type { WorkerId } from '../../../base/contract/task.js';
 import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { usesLabels } from '../model/lanes.js';

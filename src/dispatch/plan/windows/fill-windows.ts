@@ -1,5 +1,5 @@
-import type { Window } from '../../../queue/windows/waiting-windows.js';
-import type { WindowQueue } from '../../../queue/windows/window-queue.js';
+import type { Window } from '../../queue/windows/waiting-windows.js';
+import type { WindowQueue } from '../../queue/windows/window-queue.js';
 import { markFeedChanged } from '../model/change-tracking.js';
 import type { Lane } from '../model/lanes.js';
 import { type Feed, type PlanState, sourceDemand } from '../model/plan-state.js';

@@ -1,5 +1,5 @@
-import type { LeaseId, Task } from '../../../contract/task.js';
-import { Regroup } from '../../../queue/windows/waiting-windows.js';
+import type { LeaseId, Task } from '../../../base/contract/task.js';
+import { Regroup } from '../../queue/windows/waiting-windows.js';
 import { onWorkerLost } from '../events/on-worker-lost.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';

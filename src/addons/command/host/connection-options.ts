@@ -1,0 +1,40 @@
+import { readFileSync } from 'node:fs';
+import type { ConnectionOptions } from '@nats-io/transport-node';
+import { credsAuthenticator } from '#nats-client';
+import { UsageError } from '../command-line.js';
+import type { ConnectionFlags } from './connection-flags.js';
+
+/**
+ * Converts the command line into options of the NATS client.
+ *
+ * @throws UsageError: an address is empty, or the credentials cannot be read.
+ */
+export function connectionOptions(list: string, given: ConnectionFlags, env: NodeJS.ProcessEnv): ConnectionOptions {
+  const {
+    creds,
+    user,
+    'inbox-prefix': inboxPrefix,
+    'tls-ca': caFile,
+    'tls-cert': certFile,
+    'tls-key': keyFile,
+  } = given;
+  const tls = { ...(caFile && { caFile }), ...(certFile && { certFile }), ...(keyFile && { keyFile }) };
+  const servers = list.split(',').map((server) => server.trim());
+  // As from a variable that is not set. The client would take its default.
+  if (servers.includes('')) throw new UsageError('the address of a NATS server is empty: give nats://HOST:PORT');
+  return {
+    servers,
+    ...(creds && { authenticator: credsAuthenticator(readCredentials(creds)) }),
+    ...(user && { user, pass: env.NATS_PASSWORD ?? '' }),
+    ...(inboxPrefix && { inboxPrefix }),
+    ...(Object.keys(tls).length > 0 && { tls }),
+  };
+}
+
+function readCredentials(file: string): Uint8Array {
+  try {
+    return readFileSync(file);
+  } catch (error) {
+    throw new UsageError(`--creds: ${(error as Error).message}`);
+  }
+}

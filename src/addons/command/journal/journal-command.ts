@@ -1,0 +1,122 @@
+import { Buffer } from 'node:buffer';
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
+import process from 'node:process';
+import { pipeline } from 'node:stream/promises';
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { RearguardError } from '../../../base/errors/error-classes.js';
+import { originalError } from '../../../base/errors/original-error.js';
+import { HEADER_START } from '../../journal/format/record-text.js';
+import { JournalError } from '../../journal/journal-error.js';
+import { type JournalContent, readJournal } from '../../journal/read-journal.js';
+import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
+import { parseCommandLine, UsageError } from '../command-line.js';
+import { jsonLine, plainLine } from '../run/json-line.js';
+
+export const JOURNAL_HELP = `rearguard journal FILE  tells what a journal of rearguard run holds
+
+  --results  print all results, one a line
+  --failed   print the tasks that failed, one a line, for another run
+  --lines    print text without quotes, as rearguard run --lines does`;
+
+const OPTIONS = {
+  results: { type: 'boolean' },
+  failed: { type: 'boolean' },
+  lines: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+} as const;
+const MOST_NAMED = 10;
+const CHUNK = 64 * 1024;
+
+/** `rearguard journal`: tells what a journal holds. */
+export async function journalCommand(args: readonly string[]): Promise<void> {
+  try {
+    const { given, others } = parseCommandLine(args, OPTIONS, true);
+    const [file] = others;
+    const textOf = given.lines ? plainLine : jsonLine;
+    if (given.help) await print([JOURNAL_HELP]);
+    else if (file === undefined || others.length > 1) throw new UsageError('one FILE is needed: a journal');
+    else if (given.results && given.failed) throw new UsageError('--results and --failed exclude each other');
+    else if (given.results) await print(results(open(file), textOf));
+    else if (given.failed) await print(failedTasks(open(file), textOf));
+    else await print(await summary(file));
+  } catch (error) {
+    // Nobody reads the rest.
+    if ((error as NodeJS.ErrnoException).code === 'EPIPE') return;
+    const isUsage = error instanceof UsageError;
+    const text = isUsage || error instanceof RearguardError ? error.message : describeThrown(error);
+    process.stderr.write(`rearguard journal: ${text}\n${isUsage ? 'Try rearguard journal --help\n' : ''}`);
+    process.exitCode = isUsage ? 2 : 1;
+  }
+}
+
+/**
+ * Returns the content of a journal.
+ *
+ * @throws JournalError: the file begins with something else
+ */
+function open(file: string): JournalContent {
+  // A file that is not there, or not complete, is for `readJournal` to explain.
+  const start = existsSync(file) && statSync(file).isFile() ? startOf(file) : '';
+  if (HEADER_START.startsWith(start)) return readJournal(file);
+  const message = `${file} is no journal of rearguard: FILE must be what --journal of rearguard run has written`;
+  throw new JournalError(file, message);
+}
+
+function startOf(file: string): string {
+  const bytes = Buffer.alloc(HEADER_START.length);
+  const fd = openSync(file, 'r');
+  const length = readSync(fd, bytes);
+  closeSync(fd);
+  return bytes.toString('utf8', 0, length);
+}
+
+/** Writes lines, as fast as they are read. */
+async function print(lines: Iterable<string> | AsyncIterable<string>): Promise<void> {
+  await pipeline(
+    async function* () {
+      let text = '';
+      for await (const line of lines) {
+        text += `${line}\n`;
+        if (text.length < CHUNK) continue;
+        yield text;
+        text = '';
+      }
+      yield text;
+    },
+    process.stdout,
+    { end: false },
+  );
+}
+
+async function* results(journal: JournalContent, textOf: (result: unknown) => string): AsyncGenerator<string> {
+  for await (const record of journal) for (const result of record.results) yield textOf(result);
+}
+
+async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => string): AsyncGenerator<string> {
+  for await (const { status, task } of journal) if (status === 'failed') yield textOf(task);
+}
+
+async function summary(file: string): Promise<string[]> {
+  const { startedAt, lastAt, runs, done, failed, ranMs, busyMs } = await open(file).summary();
+  const time = (at: number): string => new Date(at).toLocaleString('sv');
+  const lines = [
+    `${number(done)} done, ${number(failed)} failed, in ${count(runs, { one: 'run', many: 'runs' })}`,
+    `began ${time(startedAt)}${lastAt === undefined ? '' : `, last outcome ${time(lastAt)}`}`,
+  ];
+  if (ranMs) {
+    const { p50, p90, p99, max } = ranMs;
+    lines.push(
+      `${duration(busyMs)} of work: half of the tasks took up to ${span(p50)}, 90 % ${span(p90)}, 99 % ${span(p99)}, the longest ${span(max)}`,
+    );
+  }
+  if (failed === 0) return lines;
+  lines.push('', 'failed:');
+  for await (const { status, task, history, attempts } of readJournal(file)) {
+    if (status !== 'failed') continue;
+    const error = describeThrown(originalError(history.at(-1)?.error));
+    lines.push(`  ${jsonLine(task)}: ${error} (${count(attempts, { one: 'attempt', many: 'attempts' })})`);
+    if (lines.length === 5 + MOST_NAMED) break;
+  }
+  if (failed > MOST_NAMED) lines.push(`  and ${number(failed - MOST_NAMED)} more: see --failed`);
+  return lines;
+}

@@ -1,0 +1,37 @@
+#!/usr/bin/env node
+import process from 'node:process';
+import { closestName } from '../../platform/node/option-hints.js';
+import { packageVersion } from './command-line.js';
+
+const HELP = `rearguard COMMAND
+
+  run WORKER [FILE…]  solves tasks, one a line, from files or standard input
+  journal FILE        tells what a journal of run holds
+  host                lends the workers of this machine to a pool over NATS
+  server              starts a nats-server for a first try
+
+rearguard COMMAND --help tells more, rearguard --version prints the version.`;
+
+/** Each command loads only what it needs. */
+const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
+  run: async (args) => (await import('./run/run-command.js')).runCommand(args),
+  journal: async (args) => (await import('./journal/journal-command.js')).journalCommand(args),
+  host: async (args) => (await import('./host/host-command.js')).hostCommand(args, 'rearguard host'),
+  server: async (args) => (await import('./server/server-command.js')).serverCommand(args),
+};
+
+const [name, ...args] = process.argv.slice(2);
+const command = Object.hasOwn(COMMANDS, name ?? '') ? COMMANDS[name as string] : undefined;
+if (command) await command(args);
+else if (name === '--help' || name === '-h' || name === 'help') process.stdout.write(`${HELP}\n`);
+else if (name === '--version') process.stdout.write(`${packageVersion()}\n`);
+else {
+  process.stderr.write(name === undefined ? `${HELP}\n` : `rearguard: ${unknownCommand(name)}\nTry rearguard --help\n`);
+  process.exitCode = 2;
+}
+
+function unknownCommand(name: string): string {
+  const near = closestName(name, Object.keys(COMMANDS));
+  const meant = /\.[cm]?[jt]s$/.test(name) ? `run ${name}` : near;
+  return `unknown command ${name}${meant === undefined ? '' : `: did you mean rearguard ${meant}?`}`;
+}

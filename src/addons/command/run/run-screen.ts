@@ -1,0 +1,45 @@
+import process from 'node:process';
+import type { WorkerPool } from '../../../pool/api/worker-pool-observable.js';
+import { type Progress, showProgress } from '../../monitor/terminal/show-progress.js';
+import { TextOutput, type WriteText, writerOf } from './text-output.js';
+
+/**
+ * What the command writes: results to stdout, everything else to stderr. If both are the same terminal, both appear
+ * above the progress board.
+ */
+export class RunScreen {
+  readonly results: TextOutput;
+  readonly messages: TextOutput;
+  /** Whether progress is shown, on a terminal or as lines. */
+  readonly showsProgress: boolean;
+  private progress: Progress | undefined;
+
+  constructor(when: 'auto' | 'always' | 'never') {
+    const { stdout, stderr } = process;
+    this.showsProgress = when === 'always' || (when === 'auto' && stderr.isTTY);
+    this.results = new TextOutput(stdout, this.writer(stdout));
+    this.messages = new TextOutput(stderr, this.writer(stderr));
+  }
+
+  watch(pool: WorkerPool<unknown>): void {
+    if (!this.showsProgress) return;
+    const { stdout, stderr } = process;
+    this.progress = showProgress(pool, { screen: stdout.isTTY && stderr.isTTY ? stdout : stderr });
+  }
+
+  /** Ends the progress. What is written from now on comes below it. */
+  end(): void {
+    this.progress?.end();
+    this.progress = undefined;
+  }
+
+  private writer(stream: NodeJS.WriteStream): WriteText {
+    const write = writerOf(stream);
+    return (text, written) => {
+      if (!this.progress || !stream.isTTY) return write(text, written);
+      this.progress.log(text.slice(0, -1));
+      // Comes after the text.
+      write('', written);
+    };
+  }
+}

@@ -1,0 +1,167 @@
+import { statSync } from 'node:fs';
+import process from 'node:process';
+import { filter, firstValueFrom, lastValueFrom, take } from 'rxjs';
+import type { SolveOptions, WorkerPoolOptions } from '../../../base/contract/pool-options.js';
+import type { PoolStatus } from '../../../base/contract/pool-status.js';
+import { PoolClosedError } from '../../../base/errors/error-classes.js';
+import { LONGEST_MS } from '../../../platform/option-rules.js';
+import { drainOnSignals } from '../../../pool/api/drain-on-signals.js';
+import { workerPool } from '../../../pool/api/worker-pool.js';
+import type { WorkerPool } from '../../../pool/api/worker-pool-observable.js';
+import { fileJournal } from '../../journal/file-journal.js';
+import { readJournal } from '../../journal/read-journal.js';
+import { UsageError } from '../command-line.js';
+import { Failures } from './failures.js';
+import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
+import { jsonLine, plainLine } from './json-line.js';
+import type { RunArguments } from './run-arguments.js';
+import { RunScreen } from './run-screen.js';
+import { taskIdentity } from './task-identity.js';
+import { fieldOf, TaskReader } from './task-reader.js';
+
+/** Exit code of programs that SIGPIPE has ended: nobody reads what they write. */
+const OUTPUT_CLOSED = 141;
+/** Time for a clean end, in ms, when nobody wants the results any more. */
+const FAREWELL_MS = 1_000;
+/** Results that are being written at the same time. */
+const MOST_PROCESSING = 1_024;
+
+/** Solves the tasks. Sets the exit code, except where it throws. */
+export async function runTasks(given: RunArguments): Promise<void> {
+  const { files, outcomes, worker, options } = given;
+  if (worker instanceof URL) checkWorkerFile(worker);
+  checkInputs(files);
+  const screen = new RunScreen(given.progress);
+  const failures = new Failures(screen, given);
+  const closed = new AbortController();
+  process.stdout.on('error', (error) => closed.abort(error));
+  // Without stderr there is nobody to tell.
+  process.stderr.on('error', () => undefined);
+
+  const textOf = (task: unknown, result: unknown): string => {
+    if (outcomes) return jsonLine({ task, result });
+    return given.lines ? plainLine(result) : jsonLine(result);
+  };
+  const room = (): Promise<void> | undefined => screen.results.room() ?? screen.messages.room();
+  const pool$ = await poolOf(worker, screen, {
+    ...options,
+    ...fieldOptions(given),
+    ...journalOptions(given),
+    scheduler: () => new TaskReader(files, given, { broken: (line) => failures.line(line), room }),
+    // What is left of a resumed run is not known before its end.
+    total: (screen.showsProgress || given.board) && !given.journal?.resume ? countLines(files) : undefined,
+    // What workers print must not come between the results.
+    logs: 'capture',
+    signal: closed.signal,
+    deadLetters: { next: (letter) => failures.task(letter) },
+    // For a journal, a result counts as processed once the operating system has it: only then is it not printed again.
+    processResult(result, task) {
+      let text: string;
+      try {
+        text = textOf(task, result);
+      } catch (error) {
+        return failures.unwritable(task, error as Error);
+      }
+      const written = screen.results.line(text);
+      // To wait for each result costs a fifth of the speed of tiny tasks.
+      return given.journal ? written : room();
+    },
+    // Many results are written together.
+    processConcurrency: given.journal ? MOST_PROCESSING : 1,
+  });
+  drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
+  pool$.logs$.subscribe(({ host, text }) => screen.messages.line(host === undefined ? text : `${host}: ${text}`));
+  await showBoard(pool$, given, screen);
+  await writeAbout(pool$, given);
+  screen.watch(pool$);
+  failures.begin();
+  const interrupted$ = pool$.status$.pipe(
+    // A signal has set the exit code before.
+    filter(({ closing }) => closing && process.exitCode !== undefined),
+    take(1),
+  );
+  const hint = interrupted$.subscribe(() => {
+    screen.messages.line('rearguard run: interrupted: finishes the running tasks; a second signal stops at once');
+  });
+  try {
+    await lastValueFrom(pool$, { defaultValue: undefined }).finally(() => hint.unsubscribe());
+    if (failures.count > 0 || (await hasOldFailures(given, screen))) process.exitCode ??= 1;
+  } catch (error) {
+    onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
+  } finally {
+    screen.end();
+    failures.close();
+  }
+}
+
+async function poolOf(
+  worker: RunArguments['worker'],
+  screen: RunScreen,
+  options: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>,
+): Promise<WorkerPool<unknown>> {
+  if (worker instanceof URL) return workerPool<unknown, unknown, void>({ ...options, worker });
+  // Only this needs the client of NATS.
+  return (await import('./run-on-hosts.js')).poolOnHosts(worker, options, screen);
+}
+
+/** The board ends with the process. */
+async function showBoard(pool: WorkerPool<unknown>, { board, worker }: RunArguments, screen: RunScreen): Promise<void> {
+  if (!board) return;
+  const { serveBoard } = await import('../../monitor/board/serve-board.js');
+  const { url } = await serveBoard(pool, { ...board, name: worker instanceof URL ? undefined : worker.name });
+  screen.messages.line(`rearguard run: board at ${url}`);
+}
+
+/** @throws UsageError: a file cannot be written */
+async function writeAbout(pool: WorkerPool<unknown>, { report, trace }: RunArguments): Promise<void> {
+  let option = 'report';
+  try {
+    if (report !== undefined) (await import('../../monitor/report/report.js')).report(pool, report);
+    option = 'trace';
+    if (trace !== undefined) (await import('../../monitor/report/trace.js')).trace(pool, trace);
+  } catch (error) {
+    throw new UsageError(`--${option}: ${(error as Error).message}`);
+  }
+}
+
+const fieldOptions = ({ key, priority }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'key' | 'priority'> => ({
+  ...(key !== undefined && { key: (task) => keyOf(fieldOf(task, key)) }),
+  ...(priority !== undefined && { priority: (task) => fieldOf(task, priority) as number }),
+});
+
+function journalOptions({ journal, id }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
+  if (!journal) return {};
+  const { file, resume, ...options } = journal;
+  if (!resume && (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0) {
+    throw new UsageError(`${file} has the outcomes of an earlier run: add --resume to go on with it, or remove it`);
+  }
+  return { journal: fileJournal(file, options), id: taskIdentity(id) };
+}
+
+/** Whether tasks have failed before a resumed run, which has not solved them again. */
+async function hasOldFailures({ journal }: RunArguments, screen: RunScreen): Promise<boolean> {
+  if (!journal?.resume || journal.retryFailed) return false;
+  const { failed } = await readJournal(journal.file).summary();
+  if (failed === 0) return false;
+  const tasks = `${failed.toLocaleString('en-US')} ${failed === 1 ? 'task' : 'tasks'}`;
+  screen.messages.line(`rearguard run: ${tasks} failed in earlier runs: --retry-failed solves them again`);
+  return true;
+}
+
+/** Objects and arrays are the same key if they hold the same. */
+const keyOf = (value: unknown): unknown => (typeof value === 'object' ? JSON.stringify(value) : value);
+
+/** Handles the end by a signal, or because nobody reads the results. Throws all other errors. */
+function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failures: Failures): void {
+  const isUnread = error === screen.results.failure && (error as NodeJS.ErrnoException).code === 'EPIPE';
+  if (isUnread) process.exitCode ??= OUTPUT_CLOSED;
+  else if (error instanceof PoolClosedError || (error as Error).name === 'AbortError') {
+    if (error instanceof PoolClosedError) failures.givenUp(error.givenUp, error.cause as Error);
+    const [done, failed, cancelled] = [status.done, status.failed, status.cancelled].map((n) =>
+      n.toLocaleString('en-US'),
+    );
+    screen.messages.line(`rearguard run: ${done} done, ${failed} failed, ${cancelled} read but not done`);
+  } else throw error;
+  // Results that nobody reads, or a worker that does not stop, must not hold the process.
+  if (!(error instanceof PoolClosedError)) setTimeout(() => process.exit(), FAREWELL_MS).unref();
+}

@@ -1,0 +1,140 @@
+import type { Readable } from 'node:stream';
+import { UsageError } from '../command-line.js';
+import { openInput, STDIN } from './input-files.js';
+import { type Line, readLines, UndecodableLine } from './line-reader.js';
+
+/** A line of the input that is no task. */
+export interface BrokenLine {
+  /** `tasks.ndjson:12` */
+  readonly at: string;
+  readonly input: string;
+  readonly error: Error;
+}
+
+export interface TaskFormat {
+  readonly lines: boolean;
+  /** Fields that each task must have. */
+  readonly key: string | undefined;
+  readonly priority: string | undefined;
+  readonly id: string | undefined;
+}
+
+/** What the reader tells and asks while it reads. */
+export interface ReaderEvents {
+  broken(line: BrokenLine): void;
+  /** Returns a promise if the reader has to wait, because what reads the results is slower. */
+  room(): Promise<void> | undefined;
+}
+
+/**
+ * Reads tasks from files. An async iterator of its own: that of a generator could not be closed while it waits for
+ * input.
+ *
+ * A broken line is reported, and reading goes on. But if the first line is broken, the input has another format, and
+ * reading fails with a `UsageError`.
+ */
+export class TaskReader implements AsyncIterableIterator<unknown> {
+  readonly returnEndsReads = true;
+  private readonly files: readonly string[];
+  private readonly format: TaskFormat;
+  private readonly events: ReaderEvents;
+  private fileIndex = -1;
+  private stream: Readable | undefined;
+  private blocks: AsyncIterator<readonly Line[], void> | undefined;
+  private block: readonly Line[] = [];
+  private next_ = 0;
+  private lineNumber = 0;
+  private hasTask = false;
+
+  constructor(files: readonly string[], format: TaskFormat, events: ReaderEvents) {
+    this.files = files;
+    this.format = format;
+    this.events = events;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<IteratorResult<unknown>> {
+    for (;;) {
+      const room = this.events.room();
+      if (room) await room;
+      while (this.next_ < this.block.length) {
+        const line = this.block[this.next_++] as Line;
+        this.lineNumber++;
+        if (!this.format.lines && typeof line === 'string' && line.trim() === '') continue;
+        const task = this.parse(line);
+        if (task) return { done: false, value: task.value };
+      }
+      if (!(await this.readBlock())) return { done: true, value: undefined };
+    }
+  }
+
+  async return(): Promise<IteratorResult<unknown>> {
+    this.fileIndex = this.files.length;
+    this.block = [];
+    this.stream?.destroy();
+    return { done: true, value: undefined };
+  }
+
+  private parse(line: Line): { readonly value: unknown } | undefined {
+    try {
+      if (line instanceof UndecodableLine) throw new Error('the line is not valid UTF-8');
+      const value = this.format.lines ? line : parseTask(line, this.format);
+      this.hasTask = true;
+      return { value };
+    } catch (thrown) {
+      const error = thrown as Error;
+      const file = this.files[this.fileIndex] as string;
+      const at = `${file === STDIN ? 'stdin' : file}:${this.lineNumber}`;
+      if (!this.hasTask) throw new UsageError(`${at}: ${error.message}${this.hint(error)}`);
+      this.events.broken({ at, input: line instanceof UndecodableLine ? line.text : line, error });
+      return undefined;
+    }
+  }
+
+  private hint(error: Error): string {
+    return error instanceof SyntaxError ? '. Each line must be a JSON value; for plain text, use --lines' : '';
+  }
+
+  /** Reads on, from the next file if this one is at its end. Returns false at the end of all. */
+  private async readBlock(): Promise<boolean> {
+    while (this.fileIndex < this.files.length) {
+      const step = await this.blocks?.next();
+      if (step && !step.done) {
+        this.block = step.value;
+        this.next_ = 0;
+        return true;
+      }
+      this.fileIndex++;
+      this.lineNumber = 0;
+      const file = this.files[this.fileIndex];
+      if (file === undefined) break;
+      this.stream = openInput(file);
+      this.blocks = readLines(this.stream);
+    }
+    return false;
+  }
+}
+
+function parseTask(line: string, { key, priority, id }: TaskFormat): unknown {
+  const task: unknown = JSON.parse(line);
+  for (const field of [key, id]) {
+    if (field !== undefined && fieldOf(task, field) === undefined) throw new Error(`the task has no field ${field}`);
+  }
+  if (priority !== undefined && !Number.isFinite(fieldOf(task, priority))) {
+    throw new Error(`the task has no number in its field ${priority}`);
+  }
+  return task;
+}
+
+/** The value of `user.id`: of a field with this name, or of the field `id` in the field `user`. */
+export function fieldOf(task: unknown, field: string): unknown {
+  if (typeof task !== 'object' || task === null) return undefined;
+  if (Object.hasOwn(task, field)) return Reflect.get(task, field);
+  const dot = field.indexOf('.');
+  const outer = dot < 0 ? undefined : field.slice(0, dot);
+  if (outer === undefined || !Object.hasOwn(task, outer)) return undefined;
+  return fieldOf(Reflect.get(task, outer), field.slice(dot + 1));
+}

@@ -1,0 +1,166 @@
+import type { Journal } from '../../base/contract/journal.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
+import type { CheckedSolveOptions } from '../../pool/options/check-options.js';
+import type { KeptStream, StreamJournal } from '../../pool/streams/stream-journal.js';
+import { refuseBrokerOptions } from './broker-options.js';
+import { inTurns } from './in-turns.js';
+import { JournalError } from './journal-error.js';
+import { DISK, type Disk, JournalFile } from './journal-file.js';
+import { lockJournal } from './journal-lock.js';
+import { JournalRun, type JournalSettings } from './journal-run.js';
+import { readOutcomes } from './known-outcomes.js';
+import { realPath } from './real-path.js';
+import { rewrite } from './rewrite-journal.js';
+
+/** Options of `fileJournal`. An option that is `undefined` has its default. */
+export interface FileJournalOptions {
+  /**
+   * Which results of earlier runs a run emits before its own:
+   * - `none`: those that the consumer did not get, because the process was killed. It may get the results of the last
+   *   50 ms before that a second time.
+   * - `results`: all of them, in the order in which they were stored.
+   *
+   * No task is executed for that. Default `none`.
+   */
+  readonly replay?: 'none' | 'results' | undefined;
+  /**
+   * Whether tasks that have failed are executed again: those that went to `deadLetters`, or were among the `outcomes`.
+   * Their old records are removed. Default false.
+   */
+  readonly retryFailed?: boolean | undefined;
+  /**
+   * After how many milliseconds the disk must have what was written, above 0. After a power loss at most the outcomes of
+   * this time are missing, and their tasks are executed again. `'always'`: each result waits for the disk before it is
+   * emitted, so nothing is missing. A killed process loses nothing either way. Default 1,000.
+   */
+  readonly syncMs?: number | 'always' | undefined;
+  /**
+   * What happens when the scheduler gives the same `id` twice in one run, as `SCAN` of Redis may: `error` ends the run
+   * with a `JournalError`, and `skip` passes over the second task. Default `error`.
+   */
+  readonly repeatedIds?: 'error' | 'skip' | undefined;
+  /** Name of the job. A run whose journal has another name is refused, so that two jobs do not mix. Default: no name. */
+  readonly name?: string | undefined;
+}
+
+/** A journal in a file. Made by `fileJournal`. */
+export interface FileJournal extends Journal {
+  /** Path of the file. */
+  readonly path: string;
+  /**
+   * Writes the file anew, without what no run needs. The old file stays until the new one is complete.
+   *
+   * @returns a promise that resolves when the new file is in place. It rejects with `JournalError` if a run uses the
+   * journal, or if it cannot be read or written.
+   */
+  compact(): Promise<void>;
+}
+
+const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
+  replay: or(oneOf('none', 'results'), 'none'),
+  retryFailed: or(flag, false),
+  repeatedIds: or(oneOf('error', 'skip'), 'error'),
+  syncMs: or((given, option) => (given === 'always' ? given : milliseconds(given, option)), 1000),
+  name: or(text, ''),
+};
+
+/**
+ * Keeps the outcomes of a stream of tasks in a file, so that the work goes on where it was after the process was killed.
+ * Give it to the option `journal` of `workerPool`, `pool.solve` and its kind, and start the program again with the same
+ * path.
+ *
+ * **Save results in `processResult`** Without it, a result counts as taken as soon as `next` returns. If you save it after
+ * the pool, in a later stage of the pipe, a kill can lose it: the next run does not deliver it again, unless `replay` is
+ * `results`.
+ *
+ * **Guarantees** The outcome of a task is in the file before you get its result, so the task is never executed again. Tasks
+ * without an outcome are executed again. Each task has one record, whatever was killed when.
+ *
+ * **Not for a broker** A task that is done is passed over without a call, so a message that is delivered again would never
+ * be acknowledged. A stream with `payload` or `onOutcome` is refused.
+ *
+ * **Cancellation** Tasks that were cancelled, or given up by `drain()`, have no outcome: the next run executes them.
+ *
+ * @param path - the file. It is made by the first run. `<path>.lock` lies beside it during a run.
+ * @param options - what a resumed run emits, and how the disk is treated.
+ * @returns a journal for any number of runs, one after the other. A run errors with `JournalError` if another process uses
+ * the file, if the file is damaged or no journal, if the disk is full, or if a result cannot be written.
+ * @throws OptionError: an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/journal.ts}
+ */
+export function fileJournal(path: string, options?: FileJournalOptions): FileJournal {
+  return journalOn(DISK, path, options);
+}
+
+/** Like `fileJournal`, on a disk of your own. */
+export function journalOn(disk: Disk, path: string, options?: FileJournalOptions): FileJournal & StreamJournal {
+  const checkedPath = need<string>('the path of a file', (given) => typeof given === 'string' && given !== '')(
+    path,
+    'path',
+  );
+  const settings: JournalSettings = { ...checkAll(options, RULES), path: checkedPath, disk };
+  return {
+    path: checkedPath,
+    name: settings.name,
+    follow(stream: KeptStream) {
+      checkStream(stream);
+      return () => new JournalRun(stream, settings);
+    },
+    compact: () => compact(settings),
+  };
+}
+
+function compact({ path, disk }: JournalSettings): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const real = realPath(path);
+    if (!disk.existsSync(real)) throw new JournalError(path, `there is no journal ${path}`);
+    const unlock = lockJournal(path, real);
+    let file: JournalFile | undefined;
+    const work = function* (): Generator<void, void> {
+      file = new JournalFile(path, real, disk, { syncMs: 'always', failed: () => undefined });
+      const { header, known } = yield* readOutcomes(file);
+      // A file without a first line is new: the next run begins it.
+      if (header) yield* rewrite(file, disk, known, { withoutFailed: false });
+    };
+    const over = (): void => {
+      file?.abandon();
+      unlock();
+    };
+    inTurns(
+      work(),
+      () => {
+        over();
+        resolve();
+      },
+      (error) => {
+        over();
+        reject(error);
+      },
+    );
+  });
+}
+
+/** @throws OptionError: the tasks of the stream could not be found again, or not be written down */
+function checkStream({ scheduler, options }: KeptStream): void {
+  const { id, transferTask, overflow } = options as CheckedSolveOptions<unknown, unknown>;
+  refuseBrokerOptions(options, 'a journal', 'Leave the journal out');
+  if (transferTask) {
+    const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';
+    throw new OptionError('transferTask', transferTask, `transferTask cannot be combined with a journal: ${why}`);
+  }
+  if (id) return;
+  const advice =
+    'give the option id, which names a task: id: (task) => task.path. Or make scheduler a function (from) => … that makes the tasks from that number on';
+  // Functions that ignore the number are the reason to look at the length.
+  if (typeof scheduler !== 'function' || scheduler.length === 0) {
+    throw new OptionError('id', id, `a journal must know which task is which: ${advice}`);
+  }
+  if (!overflow.strategy.startsWith('drop')) return;
+  throw new OptionError(
+    'id',
+    id,
+    `a journal cannot count tasks if overflow drops some of them: give the option id, which names a task`,
+  );
+}

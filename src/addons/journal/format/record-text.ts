@@ -1,0 +1,89 @@
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import { encodeFailure } from './failure-codec.js';
+import { toText } from './value-text.js';
+
+/*
+ * One record a line, each a JSON object. The first property says what it is:
+ *
+ *   {"rearguard":"journal","version":1,…}   the first line of the file
+ *   {"n":5,…}                               the outcome of the task with this number
+ *   {"id":"a.txt",…}                        the outcome of the task with this name
+ *   {"child":3,…}                           the outcome of a child task, by its number in the journal
+ *   {"taken":900,"without":[7,[20,39]],…}   the consumer has taken the first 900 outcomes, without 7 and 20 to 39
+ *   {"started":1766400000000,"cut":57}      a later run went on here, and cut off so many bytes of a torn last line
+ *
+ * Right after that comes "error" if the task has failed, or "firstChild" if it has child tasks. The last property is
+ * "length", the number of characters before it. A reader can therefore tell a whole record from a part of one, and what
+ * it must know of it, without parsing the JSON.
+ */
+
+export const VERSION = 1;
+export const HEADER_START = '{"rearguard":"journal"';
+
+/** How the tasks of a journal are known. */
+export type Identity = 'number' | 'id';
+
+export interface Header {
+  readonly version: number;
+  readonly name: string;
+  readonly tasks: Identity;
+  /** The option `solver` of the stream. */
+  readonly solver?: string | undefined;
+  /** When the journal was begun, in ms since the epoch. */
+  readonly at: number;
+}
+
+/** Ends a record. */
+export const finish = (body: string): string => `${body},"length":${body.length}}\n`;
+
+export const headerText = ({ version, name, tasks, solver, at }: Header): string => {
+  const named = solver === undefined ? '' : `,"solver":${JSON.stringify(solver)}`;
+  return finish(
+    `${HEADER_START},"version":${version},"name":${JSON.stringify(name)},"tasks":"${tasks}"${named},"at":${at}`,
+  );
+};
+
+/** The beginning of a record that says which task it is about. */
+export const numberText = (number: number): string => `{"n":${number}`;
+export const idText = (id: string): string => `{"id":${id}`;
+export const childText = (number: number): string => `{"child":${number}`;
+
+/** How the last attempt went. A record without this has the same as the one before. */
+export const attemptText = (worker: number, at: number, ranMs: number | undefined, attempts: number): string =>
+  `,"worker":${worker},"at":${at}${ranMs === undefined ? '' : `,"ms":${Math.round(ranMs * 1000) / 1000}`}${attempts > 1 ? `,"attempts":${attempts}` : ''}`;
+
+export function failureText(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[], at: number): string {
+  const logs = last.logs && `,"logs":${JSON.stringify(last.logs.map(({ text }) => text))}`;
+  const cause: unknown = last.error.cause ?? last.error;
+  const error = JSON.stringify(String(cause instanceof Error ? `${cause.name}: ${cause.message}` : last.error.message));
+  return `,"error":${error}${attemptText(last.workerId, at, last.ranMs, last.attempt)}${logs ?? ''},"task":${toText(task)},"failure":${toText(encodeFailure(undefined, last, history))}`;
+}
+
+export const startedText = (at: number, cut: number): string => finish(`{"started":${at},"cut":${cut}`);
+
+/** Numbers, and pairs of the first and the last number of a row. */
+export type Rows = readonly (number | readonly [number, number])[];
+
+export const takenText = (count: number, except: Iterable<number>, synced: number): string =>
+  finish(`{"taken":${count},"without":${JSON.stringify(rowsOf(except))},"synced":${synced}`);
+
+/** Neighbours are put together, because thousands of results may wait for a slow consumer. */
+function rowsOf(numbers: Iterable<number>): Rows {
+  const rows: [number, number][] = [];
+  let row: [number, number] | undefined;
+  for (const number of numbers) {
+    if (row && number === row[1] + 1) row[1] = number;
+    else {
+      row = [number, number];
+      rows.push(row);
+    }
+  }
+  return rows.map((each) => (each[0] === each[1] ? each[0] : each));
+}
+
+export function* numbersOf(rows: Rows): Generator<number, void> {
+  for (const row of rows) {
+    const [first, last] = typeof row === 'number' ? [row, row] : row;
+    for (let number = first; number <= last; number++) yield number;
+  }
+}

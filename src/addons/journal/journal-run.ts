@@ -1,0 +1,344 @@
+import type { FailedAttempt } from '../../base/contract/outcome.js';
+import type { OpenSource, Restored } from '../../base/contract/source.js';
+import type { Task } from '../../base/contract/task.js';
+import { describeThrown } from '../../base/errors/describe-thrown.js';
+import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
+import type { KeptRun, KeptStream, MakeSink } from '../../pool/streams/stream-journal.js';
+import type { ResultConsumer } from '../../results/make-sink.js';
+import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
+import { atExit } from './at-exit.js';
+import { type Header, headerText, type Identity, startedText, takenText, VERSION } from './format/record-text.js';
+import { inTurns } from './in-turns.js';
+import { JournalError } from './journal-error.js';
+import { type Disk, JournalFile } from './journal-file.js';
+import { lockJournal } from './journal-lock.js';
+import { JournalSink, type SinkRun } from './journal-sink.js';
+import { JournalSource, type SourceRun } from './journal-source.js';
+import { type KnownOutcomes, readOutcomes } from './known-outcomes.js';
+import { realPath } from './real-path.js';
+import { rewrite } from './rewrite-journal.js';
+import { OutcomesByName, restoredFrom, type StoredOutcome, StoredOutcomes } from './stored-outcomes.js';
+import { TakenOutcomes } from './taken-outcomes.js';
+import { TaskNames } from './task-names.js';
+
+export interface JournalSettings {
+  readonly path: string;
+  readonly name: string;
+  readonly replay: 'none' | 'results';
+  readonly retryFailed: boolean;
+  readonly repeatedIds: 'error' | 'skip';
+  readonly syncMs: number | 'always';
+  readonly disk: Disk;
+}
+
+/** What the consumer has taken is written down after this time. After a crash it may get the outcomes of this time again. */
+const TAKEN_MS = 50;
+/** It takes longer if there is much to write, so that the file does not grow by more than so many characters in that time. */
+const TAKEN_LENGTH = 500;
+
+/**
+ * Journals that this process is about to close, and what waits for that: a stream may begin again as soon as its consumer has
+ * left.
+ */
+const CLOSING = new Map<string, Set<() => void>>();
+
+/** One run of a stream whose outcomes are kept in a file. */
+export class JournalRun implements KeptRun, SinkRun, SourceRun {
+  readonly options: KeptStream['options'];
+  readonly names: TaskNames = new TaskNames();
+  readonly taken: TakenOutcomes = new TakenOutcomes(
+    () => this.takenChanged(),
+    () => this.writeTakenIfDue(),
+  );
+  readonly restoredFailures: Map<FailedAttempt, number> = new Map();
+  readonly open: OpenSource<unknown>;
+  nextChild = 0;
+  /** Without somebody who takes failed tasks, the first one ends the stream, and is executed again by the next run. */
+  keepsFailures = false;
+  private readonly settings: JournalSettings;
+  /** Where the file is, once the run has begun. */
+  private real = '';
+  private file: JournalFile | undefined;
+  private unlock: (() => void) | undefined;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  /** When the timer should fire. A consumer that blocks the event loop keeps it from that. */
+  private dueAt = 0;
+  /** Length of the last record of what was taken. */
+  private takenLength = 0;
+  private stayAtExit: (() => void) | undefined;
+  private events: SinkEvents | undefined;
+  /** Estimated size of the outcome of an earlier run that was delivered last. */
+  private restoredBytes = 0;
+  /** Continues to restore outcomes when the consumer has taken some. */
+  private restoreMore: (() => void) | undefined;
+  private known: KnownOutcomes | undefined;
+  inOrder: OutcomesByName | undefined;
+
+  constructor({ open, options }: KeptStream, settings: JournalSettings) {
+    this.options = options;
+    this.settings = settings;
+    this.open = (sink, patience) => new JournalSource(this, open, sink, patience).open();
+  }
+
+  get id(): ((task: unknown) => string) | undefined {
+    return this.options.id;
+  }
+
+  get skipsRepeatedIds(): boolean {
+    return this.settings.repeatedIds === 'skip';
+  }
+
+  get isOrdered(): boolean {
+    return this.options.ordered;
+  }
+
+  sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink {
+    this.events = events;
+    this.keepsFailures = target.wanted === 'outcomes' || this.options.deadLetters !== undefined;
+    return new JournalSink(this, make, target, events);
+  }
+
+  append(text: string | Uint8Array, stored: () => void): void {
+    this.file?.append(text, stored);
+  }
+
+  problem(message: string, cause?: unknown): JournalError {
+    const options = cause === undefined ? undefined : { cause };
+    return new JournalError(this.settings.path, `${message} (journal ${this.settings.path})`, options);
+  }
+
+  cannotWrite({ index }: Task, what: string, cause: unknown): JournalError {
+    return this.problem(`task ${index} ${what}cannot be written to a journal: ${describeThrown(cause)}`, cause);
+  }
+
+  begin(known: (outcomes: KnownOutcomes) => void, failed: (error: unknown) => void): () => void {
+    try {
+      this.real = realPath(this.settings.path);
+    } catch (error) {
+      failed(error);
+      return () => undefined;
+    }
+    const closing = CLOSING.get(this.real);
+    if (!closing) return this.beginNow(known, failed);
+    let giveUp = (): void => void closing.delete(next);
+    const next = (): void => {
+      giveUp = this.beginNow(known, failed);
+    };
+    closing.add(next);
+    return () => giveUp();
+  }
+
+  private beginNow(known: (outcomes: KnownOutcomes) => void, failed: (error: unknown) => void): () => void {
+    try {
+      const unlock = lockJournal(this.settings.path, this.real);
+      this.unlock = unlock;
+      this.stayAtExit = atExit(() => {
+        this.writeTaken();
+        unlock();
+      });
+      this.file = this.openFile();
+    } catch (error) {
+      failed(error);
+      return () => undefined;
+    }
+    return inTurns(
+      this.read(),
+      (outcomes) => {
+        this.known = outcomes;
+        this.nextChild = outcomes.nextChild;
+        this.taken.resume(outcomes);
+        known(outcomes);
+      },
+      failed,
+    );
+  }
+
+  restore(deliver: (restored: Restored) => void, done: () => void, failed: (error: unknown) => void): () => void {
+    const { file, known } = this;
+    const isAll = this.settings.replay === 'results';
+    if (!file || !known || known.count === 0 || (!isAll && known.waiting.size === 0)) {
+      done();
+      return () => undefined;
+    }
+    const outcomes = new StoredOutcomes(file, known, isAll);
+    if (this.isOrdered) {
+      this.inOrder = new OutcomesByName(outcomes, isAll);
+      done();
+      return () => undefined;
+    }
+    let giveUp: (() => void) | undefined;
+    const goOn = (): void => {
+      this.restoreMore = undefined;
+      const over = (isDone: boolean): void => {
+        if (isDone) done();
+        else this.restoreMore = goOn;
+      };
+      giveUp = inTurns(this.restoreSome(outcomes, deliver), over, failed);
+    };
+    goOn();
+    return () => {
+      this.restoreMore = undefined;
+      giveUp?.();
+    };
+  }
+
+  close(done: () => void): void {
+    const { file } = this;
+    clearTimeout(this.timer);
+    const unlock = (): void => {
+      this.stayAtExit?.();
+      this.unlock?.();
+      this.unlock = undefined;
+    };
+    this.taken.over();
+    if (!file || !this.known) {
+      this.file = undefined;
+      // A file that was not read to its end may not be ours: nothing is written.
+      file?.abandon();
+      unlock();
+      return done();
+    }
+    // If the process exits before the file is closed, this is the last record.
+    this.writeTaken();
+    this.file = undefined;
+    const { real } = this;
+    const next = new Set<() => void>();
+    CLOSING.set(real, next);
+    file.close(
+      () => this.takenText(file),
+      () => {
+        unlock();
+        CLOSING.delete(real);
+        done();
+        for (const begin of next) begin();
+      },
+    );
+  }
+
+  private openFile(): JournalFile {
+    const { path, disk, syncMs } = this.settings;
+    return new JournalFile(path, this.real, disk, { syncMs, failed: (error) => this.events?.fatal(error) });
+  }
+
+  /** Reads the journal, and prepares it for more. @throws JournalError */
+  private *read(): Generator<void, KnownOutcomes> {
+    const { retryFailed, name, disk } = this.settings;
+    let file = this.file as JournalFile;
+    let { header, known } = yield* readOutcomes(file);
+    // A mistyped name leaves a journal without outcomes, which must not keep the right name out.
+    if (header?.name === name && known.count === 0 && header.solver !== this.options.solver) {
+      file.truncate(0);
+      ({ header, known } = yield* readOutcomes(file));
+    }
+    if (header) this.refuseOther(header);
+    if (retryFailed && known.failed > 0) {
+      yield* rewrite(file, disk, known, { withoutFailed: true });
+      file = this.openFile();
+      this.file = file;
+      ({ header, known } = yield* readOutcomes(file));
+    }
+    if (known.torn > 0) file.truncate(file.size - known.torn);
+    const at = Date.now();
+    const tasks = this.identity;
+    const { solver } = this.options;
+    file.append(header ? startedText(at, known.torn) : headerText({ version: VERSION, name, tasks, solver, at }));
+    return known;
+  }
+
+  private get identity(): Identity {
+    return this.id ? 'id' : 'number';
+  }
+
+  /** @throws JournalError: the journal belongs to another job */
+  private refuseOther({ name, tasks, solver }: Header): void {
+    if (name !== this.settings.name) {
+      throw this.problem(
+        `this is the journal of ${JSON.stringify(name)}, not of ${JSON.stringify(this.settings.name)}`,
+      );
+    }
+    if (solver !== this.options.solver) {
+      const [was, is] = [solver, this.options.solver].map((each) => JSON.stringify(each));
+      throw this.problem(`this journal was begun with solver ${was} and cannot go on with solver ${is}`);
+    }
+    if (tasks === this.identity) return;
+    const [was, is] = tasks === 'id' ? ['the option id', 'without it'] : ['no option id', 'with it'];
+    throw this.problem(`this journal was begun with ${was} and cannot go on ${is}: its tasks would not be found`);
+  }
+
+  /** Delivers stored outcomes until all are delivered, or the consumer has enough. Returns whether all are. */
+  private *restoreSome(outcomes: StoredOutcomes, deliver: (restored: Restored) => void): Generator<void, boolean> {
+    for (;;) {
+      if (this.isFull) return false;
+      const block = outcomes.next();
+      if (!block) return true;
+      this.announce(block, deliver);
+      yield;
+    }
+  }
+
+  announce(outcomes: readonly StoredOutcome[], deliver: (restored: Restored) => void): void {
+    for (const { restored, places } of restoredFrom(outcomes)) {
+      const place = places[0] as number;
+      const last = restored.history?.at(-1);
+      if (last && !this.keepsFailures) continue;
+      if (last) this.restoredFailures.set(last, place);
+      this.restoredBytes = estimateBytes(restored.results) / places.length;
+      this.taken.restoring += places.length;
+      deliver(restored);
+      if (restored.results.length === 0 && !last) this.taken.take(place);
+    }
+  }
+
+  waitForRoom(goOn: () => void): boolean {
+    const { isFull } = this;
+    if (isFull) {
+      this.restoreMore = () => {
+        this.restoreMore = undefined;
+        goOn();
+      };
+    }
+    return isFull;
+  }
+
+  /** Whether as many outcomes of earlier runs wait for the consumer as may. */
+  private get isFull(): boolean {
+    const { restoring } = this.taken;
+    return restoring >= this.options.resultCapacity || restoring * this.restoredBytes >= this.options.resultBytes;
+  }
+
+  private takenChanged(): void {
+    if (this.restoreMore && !this.isFull) this.restoreMore();
+    if (!this.timer) this.writeTakenSoon();
+  }
+
+  private writeTakenSoon(): void {
+    if (!this.file) return;
+    const waitMs = TAKEN_MS * Math.max(1, this.takenLength / TAKEN_LENGTH);
+    this.dueAt = performance.now() + waitMs;
+    this.timer = setTimeout(() => this.writeTaken(), waitMs).unref();
+  }
+
+  private writeTakenIfDue(): void {
+    if (!this.timer) this.writeTakenSoon();
+    else if (performance.now() >= this.dueAt) this.writeTaken();
+  }
+
+  private writeTaken(): void {
+    clearTimeout(this.timer);
+    this.timer = undefined;
+    const { file } = this;
+    // A file that was not read to its end may not be ours.
+    if (!file || !this.known) return;
+    try {
+      const text = this.takenText(file);
+      this.takenLength = text.length;
+      file.append(text);
+    } catch {
+      // The next outcome meets the same problem, and reports it.
+    }
+  }
+
+  private takenText({ synced }: JournalFile): string {
+    return takenText(this.taken.count, this.taken.missing(), synced);
+  }
+}

@@ -1,0 +1,305 @@
+import type { FailedAttempt } from '../../base/contract/outcome.js';
+import type { Task, WorkerId } from '../../base/contract/task.js';
+import type { CheckedSolveOptions } from '../../pool/options/check-options.js';
+import type { MakeSink } from '../../pool/streams/stream-journal.js';
+import type { ResultConsumer } from '../../results/make-sink.js';
+import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
+import { LineWriter } from './format/line-writer.js';
+import { attemptText, failureText } from './format/record-text.js';
+import { toText } from './format/value-text.js';
+import { processReceipts, Receipt, type SeveralResults, type TakenOutcomes } from './taken-outcomes.js';
+import type { TaskNames } from './task-names.js';
+
+/** What the sink needs of the run that it belongs to. */
+export interface SinkRun {
+  readonly options: CheckedSolveOptions<unknown, unknown>;
+  readonly names: TaskNames;
+  readonly taken: TakenOutcomes;
+  /** Failed tasks of earlier runs that are reported again, with the place of their outcome. */
+  readonly restoredFailures: Map<FailedAttempt, number>;
+  nextChild: number;
+  readonly keepsFailures: boolean;
+  /** Appends records. `stored` is called once they are safe. @throws JournalError */
+  append(text: string | Uint8Array, stored: () => void): void;
+  /** Makes the error for an outcome that cannot be written. */
+  cannotWrite(task: Task, what: string, cause: unknown): Error;
+  /** Closes the journal. */
+  close(done: () => void): void;
+}
+
+interface Parts extends SeveralResults {
+  /** The text of each result. */
+  readonly texts: string[];
+}
+
+/** What cannot be written, for messages: "task 5 has a result that cannot be written". */
+const RESULT = 'has a result that ';
+const TASK = 'itself ';
+
+/** Stores each outcome in the journal, and then passes it on. */
+export class JournalSink implements ResultSink {
+  readonly timed: boolean;
+  private readonly run: SinkRun;
+  private readonly lines = new LineWriter();
+  private readonly inner: ResultSink;
+  private readonly events: SinkEvents;
+  /** The consumer takes each result at once and in order. */
+  private readonly isDirect: boolean;
+  /** Child tasks whose parent has no outcome yet, by the id of the parent. */
+  private readonly children = new Map<number, readonly Task[]>();
+  /** Results of tasks that are not over, by the id of the task. */
+  private readonly partsOf = new Map<number, Parts>();
+  /** Number of batches that are not stored yet. */
+  private storing = 0;
+  private isOver = false;
+  private isMuted = false;
+
+  constructor(run: SinkRun, make: MakeSink, target: ResultConsumer, events: SinkEvents) {
+    const { options } = run;
+    this.run = run;
+    this.events = events;
+    const processResult = options.processResult && processReceipts(options.processResult as never);
+    this.inner = make(run.taken.target(target), { ...options, processResult } as typeof options, {
+      consumed: (count) => events.consumed(count),
+      waiting: (count) => events.waiting(count),
+      fatal: (error) => events.fatal(error),
+      failed: (error) => events.failed(error),
+      drained: () => run.close(() => events.drained()),
+    });
+    this.timed = this.inner.timed;
+    this.isDirect = target.wanted === 'values' && !options.ordered && !processResult;
+  }
+
+  enqueued(parent: Task, tasks: readonly Task[]): void {
+    this.children.set(parent.id, tasks);
+  }
+
+  deliver(
+    worker: WorkerId,
+    tasks: readonly Task[],
+    values: readonly unknown[],
+    times: readonly number[] | number,
+  ): number {
+    if (values[0] instanceof Receipt) return this.inner.deliver(worker, tasks, values, times);
+    const first = this.run.taken.count;
+    const at = Date.now();
+    const { lines } = this;
+    lines.clear();
+    // Most consumers take each result at once and in order, so no receipt is needed.
+    const receipts: Receipt[] | undefined = this.isDirect && this.partsOf.size === 0 ? undefined : [];
+    let count = 0;
+    const isWritten = this.attempt(() => {
+      for (; count < tasks.length; count++) {
+        const task = tasks[count] as Task;
+        const parts = this.partsOf.size > 0 ? this.takeParts(task, first + count) : undefined;
+        // Records of tiny tasks are many: they leave out what they have in common with the one before.
+        const isAlike =
+          count > 0 && typeof times === 'number' && task.attempts === 0 && (tasks[count - 1] as Task).attempts === 0;
+        const ranMs = typeof times === 'number' ? times : (times[count] as number);
+        this.beginRecord(task, isAlike ? '' : attemptText(worker, at, ranMs, task.attempts + 1));
+        if (parts) {
+          // An earlier attempt gave several results.
+          parts.open++;
+          lines.add(`,"results":[${[...parts.texts, this.written(task, values[count])].join()}]`);
+        } else this.addValue(task, ',"result":', values[count], RESULT);
+        lines.finish();
+        receipts?.push(new Receipt(values[count], parts ?? first + count));
+      }
+    });
+    if (count === 0) return 0;
+    const done = isWritten ? tasks : tasks.slice(0, count);
+    const ran = isWritten || typeof times === 'number' ? times : times.slice(0, count);
+    const results = receipts ?? (isWritten ? values : values.slice(0, count));
+    return this.store(lines.records, count, () => this.inner.deliver(worker, done, results, ran));
+  }
+
+  parts(worker: WorkerId, task: Task, values: readonly unknown[]): number {
+    if (values[0] instanceof Receipt) return this.inner.parts(worker, task, values);
+    let parts = this.partsOf.get(task.id);
+    if (!parts) {
+      parts = { open: 0, outcome: undefined, texts: [] };
+      this.partsOf.set(task.id, parts);
+    }
+    const own = parts;
+    const isWritten = this.attempt(() => {
+      for (const value of values) own.texts.push(this.written(task, value));
+    });
+    if (!isWritten) return 0;
+    own.open += values.length;
+    return this.inner.parts(
+      worker,
+      task,
+      values.map((value) => new Receipt(value, own)),
+    );
+  }
+
+  discard(task: Task, count: number): void {
+    const parts = this.partsOf.get(task.id);
+    if (parts) {
+      parts.texts.splice(-count);
+      parts.open -= count;
+    }
+    this.inner.discard?.(task, count);
+  }
+
+  ended(task: Task): void {
+    // No worker had it: an earlier run did.
+    if (task.leasedAt === 0) return this.inner.ended(task);
+    const { taken } = this.run;
+    const place = taken.count;
+    const parts = this.takeParts(task, place);
+    const facts = attemptText(task.several?.worker ?? 0, Date.now(), undefined, task.attempts + 1);
+    const { lines } = this;
+    lines.clear();
+    const isWritten = this.attempt(() => {
+      this.beginRecord(task, facts);
+      lines.add(`,"results":[${parts?.texts.join() ?? ''}]`).finish();
+    });
+    if (!isWritten) return;
+    this.store(lines.records, 1, () => {
+      this.inner.ended(task);
+      if (!parts || parts.open === 0) taken.take(place);
+      return 0;
+    });
+  }
+
+  fail(task: Task, last: FailedAttempt): void {
+    const { taken, names, restoredFailures } = this.run;
+    const restored = restoredFailures.get(last);
+    const tell = (place: number): number => {
+      this.inner.fail(task, last, () => taken.take(place));
+      return 0;
+    };
+    if (restored !== undefined) {
+      restoredFailures.delete(last);
+      tell(restored);
+      return;
+    }
+    this.partsOf.delete(task.id);
+    // The error ends the stream, and nobody has accepted it as the outcome of the task.
+    if (!this.run.keepsFailures) {
+      if (this.storing === 0) return this.inner.fail(task, last);
+      // Earlier results wait for the disk. An empty record keeps the error behind them.
+      this.store('', 0, () => {
+        this.inner.fail(task, last);
+        return 0;
+      });
+      return;
+    }
+    const place = taken.count;
+    const { lines } = this;
+    lines.clear();
+    const isWritten = this.attempt(() => {
+      names.write(lines.begin(), task);
+      lines.add(failureText(task.value, last, task.history ?? [last], Date.now())).finish();
+    });
+    if (isWritten) this.store(lines.records, 1, () => tell(place));
+  }
+
+  cancel(tasks: readonly Task[], reason: unknown): void {
+    for (const task of tasks) {
+      this.run.names.take(task);
+      this.partsOf.delete(task.id);
+    }
+    this.inner.cancel(tasks, reason);
+  }
+
+  over(): void {
+    this.isOver = true;
+    this.overIfStored();
+  }
+
+  mute(keepsEarlier?: boolean): void {
+    this.isMuted = true;
+    this.inner.mute(keepsEarlier);
+  }
+
+  /** Appends records, then passes on their outcomes. Returns how many results the consumer has taken by now. */
+  private store(text: string | Uint8Array, count: number, pass: () => number): number {
+    const { taken } = this.run;
+    const first = taken.count;
+    const end = first + count;
+    let takenAtOnce = 0;
+    let isLater = false;
+    let isStored = false;
+    this.storing++;
+    taken.count = end;
+    try {
+      this.run.append(text, () => {
+        isStored = true;
+        this.storing--;
+        if (isLater) taken.release(first, end);
+        const passed = taken.during(first, end, pass);
+        if (!isLater) takenAtOnce = passed;
+        else if (passed > 0) this.events.consumed(passed);
+        this.overIfStored();
+      });
+      isLater = true;
+      // They wait for the disk, and the consumer must not be said to have them.
+      if (!isStored) taken.hold(first, end);
+    } catch (error) {
+      taken.count = first;
+      this.storing--;
+      this.events.fatal(error);
+    }
+    return takenAtOnce;
+  }
+
+  private overIfStored(): void {
+    // After an error, the rest may never be stored.
+    if (this.isOver && (this.storing === 0 || this.isMuted)) this.inner.over();
+  }
+
+  /** Returns the results that a task gave before, if there are any. Its outcome gets this place in the journal. */
+  private takeParts(task: Task, place: number): Parts | undefined {
+    const parts = this.partsOf.get(task.id);
+    if (!parts) return undefined;
+    this.partsOf.delete(task.id);
+    parts.outcome = place;
+    return parts;
+  }
+
+  /** Writes the record of a task that is done, up to its results. @throws JournalError */
+  private beginRecord(task: Task, facts: string): void {
+    const { lines, run } = this;
+    run.names.write(lines.begin(), task);
+    const children = this.children.size > 0 ? this.children.get(task.id) : undefined;
+    if (children) {
+      this.children.delete(task.id);
+      const values = children.map((child) => this.written(child, child.value, TASK));
+      lines.add(`,"firstChild":${run.nextChild},"children":[${values.join()}]`);
+      for (const child of children) run.names.setChild(child, run.nextChild++);
+    }
+    if (facts) lines.add(facts);
+    this.addValue(task, ',"task":', task.value, TASK);
+  }
+
+  /** @throws JournalError: the value cannot be written */
+  private addValue(task: Task, name: string, value: unknown, what: string): void {
+    try {
+      this.lines.add(name).value(value);
+    } catch (error) {
+      throw this.run.cannotWrite(task, what, error);
+    }
+  }
+
+  /** @throws JournalError: the value cannot be written */
+  private written(task: Task, value: unknown, what = RESULT): string {
+    try {
+      return toText(value);
+    } catch (error) {
+      throw this.run.cannotWrite(task, what, error);
+    }
+  }
+
+  /** Returns false if `write` throws. The stream has then failed. */
+  private attempt(write: () => void): boolean {
+    try {
+      write();
+      return true;
+    } catch (error) {
+      this.events.fatal(error);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,350 @@
+import { warn } from '#platform';
+import type { MemberState } from '../../base/contract/quorum.js';
+import type {
+  HandoverWatch,
+  OpenSource,
+  Restored,
+  Source,
+  SourceSink,
+  SourceStartOptions,
+} from '../../base/contract/source.js';
+import { describeThrown } from '../../base/errors/describe-thrown.js';
+import { describeValue } from '../../base/errors/describe-value.js';
+import { childText, idText, numberText } from './format/record-text.js';
+import type { KnownOutcomes } from './known-outcomes.js';
+import { DONE, SEEN } from './known-tasks.js';
+import type { OutcomesByName, StoredOutcome } from './stored-outcomes.js';
+import type { TaskNames } from './task-names.js';
+
+/** A scheduler is opened anew, instead of passing over its tasks, if so many in a row are done. */
+export const LONG_ROW = 1000;
+
+const SILENCE_MS = 10_000;
+const SILENT =
+  'the journal has passed over tasks that were done, and the scheduler has sent nothing since. If they are messages of a broker, it waits for their acknowledgement: leave the journal out, and acknowledge in onOutcome';
+
+/** What the source needs of the run that it belongs to. */
+export interface SourceRun {
+  readonly names: TaskNames;
+  readonly isOrdered: boolean;
+  readonly skipsRepeatedIds: boolean;
+  /** Returns the name of a task; undefined if tasks are known by their number. */
+  readonly id: ((task: unknown) => string) | undefined;
+  /**
+   * Opens the journal. `known` is called with what it holds, perhaps before this returns. Returns what gives it up.
+   */
+  begin(known: (outcomes: KnownOutcomes) => void, failed: (error: unknown) => void): () => void;
+  problem(message: string, cause?: unknown): Error;
+  /** The outcomes of earlier runs that an ordered stream delivers again, each when the turn of its task has come. */
+  readonly inOrder: OutcomesByName | undefined;
+  /** Delivers outcomes of earlier runs. */
+  announce(outcomes: readonly StoredOutcome[], deliver: (restored: Restored) => void): void;
+  /** Whether the consumer has enough of them for now. If so, `goOn` is called later. */
+  waitForRoom(goOn: () => void): boolean;
+  /** Delivers outcomes of earlier runs, then calls `done`. Returns what gives it up. */
+  restore(deliver: (restored: Restored) => void, done: () => void, failed: (error: unknown) => void): () => void;
+}
+
+/** Gives the pool the tasks that have no outcome: first the child tasks that are left, then those of the scheduler. */
+export class JournalSource implements Source, SourceSink<unknown> {
+  private readonly run: SourceRun;
+  private readonly openInner: OpenSource<unknown>;
+  private readonly sink: SourceSink<unknown>;
+  private readonly patience: Partial<SourceStartOptions> | undefined;
+  private inner: Source | undefined;
+  private known: KnownOutcomes | undefined;
+  private children: [number, unknown][] = [];
+  private isWanted = false;
+  private isRestoring = false;
+  private isReady = false;
+  private isClosed = false;
+  private ending: (() => void) | undefined;
+  private giveUp: (() => void) | undefined;
+  private silence: ReturnType<typeof setTimeout> | undefined;
+  private hasWarned = false;
+  /** Number of tasks that the pool has asked for, and number that the scheduler was asked for. */
+  private credits = 0;
+  private asked = 0;
+  /** Number of tasks from which those without an outcome are being picked. */
+  private picking = 0;
+  /** Number of tasks that the pool has got. */
+  private index = 0;
+  /** Number of the next task of the scheduler. */
+  private number = 0;
+  /** Number of schedulers in threads of their own that have not stopped. */
+  private threads = 0;
+  private report: ((state: MemberState) => void) | undefined;
+  private readonly encoder = new TextEncoder();
+  private bytes = new Uint8Array(256);
+
+  private readonly passRestored = (restored: Restored): void => {
+    this.index += restored.values.length;
+    this.sink.restored?.(restored);
+  };
+  private readonly refuse = (error: unknown): void => this.stop(() => this.sink.fail(error));
+
+  constructor(
+    run: SourceRun,
+    openInner: OpenSource<unknown>,
+    sink: SourceSink<unknown>,
+    patience: Partial<SourceStartOptions> | undefined,
+  ) {
+    this.run = run;
+    this.openInner = openInner;
+    this.sink = sink;
+    this.patience = patience;
+  }
+
+  open(): this {
+    this.giveUp = this.run.begin((known) => {
+      this.known = known;
+      this.children = [...known.children];
+      this.restore();
+    }, this.refuse);
+    // A scheduler that pushes is opened at once, so that it loses nothing.
+    if (this.run.id && !this.isClosed) this.inner ??= this.openInner(this, this.patience);
+    return this;
+  }
+
+  get handovers(): HandoverWatch | undefined {
+    return this.sink.handovers;
+  }
+
+  get dropped(): number {
+    return this.inner?.dropped ?? 0;
+  }
+
+  get isPaged(): boolean | undefined {
+    return this.inner?.isPaged;
+  }
+
+  get released(): Promise<void> | undefined {
+    return this.inner?.released;
+  }
+
+  /** A scheduler in a thread of its own may be opened more than once, and later than this source. */
+  get watch(): Source['watch'] {
+    const { inner } = this;
+    if (this.run.id) return inner?.watch && ((report) => inner.watch?.(report));
+    return (report) => {
+      report('busy');
+      this.report = report;
+      this.reportIfStopped();
+    };
+  }
+
+  isSpent(): boolean {
+    return this.isReady && this.children.length === 0 && (this.inner?.isSpent?.() ?? false);
+  }
+
+  request(count: number): void {
+    this.credits += count;
+    this.isWanted = true;
+    if (this.isReady) this.pump();
+    else this.restore();
+  }
+
+  revokeCredits(): number {
+    this.asked -= this.inner?.revokeCredits?.() ?? 0;
+    // A task that is being passed on needs its credit, and so does one that the scheduler was asked for.
+    const unused = Math.max(0, this.credits - this.asked - this.picking);
+    this.credits -= unused;
+    return unused;
+  }
+
+  /** Tasks that are known by their number are made again by the next run. */
+  drain(): boolean {
+    return Boolean(this.run.id && this.isReady && !this.isClosed && this.inner?.drain?.());
+  }
+
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    clearTimeout(this.silence);
+    this.giveUp?.();
+    this.inner?.close();
+    this.reportIfStopped();
+  }
+
+  next(tasks: unknown[]): void {
+    this.asked -= tasks.length;
+    const numbers = this.known?.numbers;
+    if (!this.run.id && this.number >= (numbers?.end ?? 0)) {
+      this.run.names.countFrom(this.index, this.number);
+      this.number += tasks.length;
+      this.deliver(tasks);
+      return this.pump();
+    }
+    const fresh: unknown[] = [];
+    let problem: { readonly error: unknown } | undefined;
+    this.picking = tasks.length;
+    try {
+      this.pick(tasks, fresh);
+    } catch (error) {
+      problem = { error };
+    }
+    this.picking = 0;
+    if (fresh.length < tasks.length) this.handovers?.forget();
+    if (this.inner?.isPushed) this.watchSilence(fresh.length < tasks.length);
+    this.deliver(fresh);
+    if (problem) return this.stop(() => this.sink.fail(problem.error));
+    const missing = this.run.id ? 0 : (numbers?.nextMissing(this.number) ?? 0);
+    if (missing - this.number > LONG_ROW && !this.run.inOrder?.size && !this.isClosed) this.openAt(missing);
+    this.pump();
+  }
+
+  end(): void {
+    this.ending = () => this.sink.end();
+    this.pump();
+  }
+
+  fail(error: unknown): void {
+    this.ending = () => this.sink.fail(error);
+    this.pump();
+  }
+
+  /** A broker sends no more while its messages are not acknowledged, and nothing else would show why. */
+  private watchSilence(hasPassedOver: boolean): void {
+    clearTimeout(this.silence);
+    if (!hasPassedOver || this.hasWarned || this.isClosed) return;
+    this.silence = setTimeout(() => {
+      this.hasWarned = this.asked > 0;
+      if (this.hasWarned) warn(SILENT);
+    }, SILENCE_MS).unref();
+  }
+
+  /** Delivers what is left of earlier runs. The pool takes nothing before its first request. */
+  private restore(): void {
+    if (!this.known || !this.isWanted || this.isRestoring || this.isClosed) return;
+    this.isRestoring = true;
+    this.giveUp = this.run.restore(this.passRestored, () => this.start(), this.refuse);
+  }
+
+  /** The journal was read, and the outcomes of earlier runs were delivered. */
+  private start(): void {
+    this.isReady = true;
+    const missing = this.known?.numbers.nextMissing(0) ?? 0;
+    // A task whose outcome is delivered again has its place in the order, so it is pulled as well.
+    if (!this.run.id) this.openAt(Math.min(missing, this.run.inOrder?.firstNumber ?? missing));
+    this.pump();
+  }
+
+  /** Asks for tasks, as far as the pool wants them. */
+  private pump(): void {
+    if (!this.isReady || this.isClosed) return;
+    const { inOrder, isOrdered } = this.run;
+    if (inOrder && this.run.waitForRoom(() => this.pump())) return;
+    // In an ordered stream, child tasks come after the tasks that were pulled before their parent was done.
+    const isTurnOfChildren = !isOrdered || this.ending !== undefined;
+    for (let next = isTurnOfChildren && inOrder?.takeAny(); next; next = inOrder?.takeAny()) {
+      this.run.announce([next], this.passRestored);
+      if (this.isClosed || this.run.waitForRoom(() => this.pump())) return;
+    }
+    if (isTurnOfChildren && this.children.length > 0 && this.credits > 0) {
+      const next = this.children.splice(0, this.credits);
+      for (const [at, [number]] of next.entries()) this.run.names.setPulled(this.index + at, childText(number));
+      this.deliver(next.map(([, value]) => value));
+    }
+    if (this.isClosed || (isTurnOfChildren && this.children.length > 0)) return;
+    if (this.ending) return this.stop(this.ending);
+    const missing = this.credits - this.asked;
+    if (missing <= 0 || !this.inner) return;
+    this.asked += missing;
+    this.inner.request(missing);
+  }
+
+  private deliver(tasks: unknown[]): void {
+    if (tasks.length === 0 || this.isClosed) return;
+    this.credits -= tasks.length;
+    this.index += tasks.length;
+    this.sink.next(tasks);
+  }
+
+  /** Ends the source, once. */
+  private stop(tell: () => void): void {
+    if (this.isClosed) return;
+    this.close();
+    tell();
+  }
+
+  /** Opens the scheduler at the task with this number. */
+  private openAt(number: number): void {
+    const before = this.inner;
+    this.inner = undefined;
+    before?.close();
+    this.number = number;
+    this.asked = 0;
+    const inner = this.openInner(this, this.patience, number);
+    this.inner = inner;
+    if (this.isClosed) inner.close();
+    if (!inner.watch) return;
+    this.threads++;
+    inner.watch((state) => {
+      if (state !== 'stopped' && state !== 'lost') return;
+      this.threads--;
+      this.reportIfStopped();
+    });
+  }
+
+  private reportIfStopped(): void {
+    if (this.isClosed && this.threads === 0) this.report?.('stopped');
+  }
+
+  /** Adds the tasks that have no outcome to `fresh`. @throws JournalError: a name is wrong */
+  private pick(tasks: unknown[], fresh: unknown[]): void {
+    const { id, names } = this.run;
+    const known = this.known as KnownOutcomes;
+    for (const task of tasks) {
+      const index = this.index + fresh.length;
+      if (id) {
+        const name = this.nameOf(id, task);
+        const { written = 0 } = this.encode(name);
+        const state = known.names.see(this.bytes, written);
+        if (state === SEEN) {
+          if (this.run.skipsRepeatedIds) continue;
+          throw this.run.problem(
+            `two tasks have the id ${name}: give each task its own, or set repeatedIds (--repeated-ids) to "skip"`,
+          );
+        }
+        if (state === DONE) {
+          this.announceInOrder(idText(name), fresh);
+          continue;
+        }
+        names.setPulled(index, idText(name));
+      } else {
+        const number = this.number++;
+        if (known.numbers.has(number)) {
+          this.announceInOrder(numberText(number), fresh);
+          continue;
+        }
+        names.setPulled(index, numberText(number));
+      }
+      fresh.push(task);
+    }
+  }
+
+  /** Delivers the outcome of a task that an earlier run has solved, after the tasks before it. */
+  private announceInOrder(name: string, fresh: unknown[]): void {
+    const outcome = this.run.inOrder?.take(name);
+    if (!outcome) return;
+    this.deliver(fresh.splice(0));
+    this.run.announce([outcome], this.passRestored);
+  }
+
+  private nameOf(id: (task: unknown) => string, task: unknown): string {
+    let name: unknown;
+    try {
+      name = id(task);
+    } catch (error) {
+      throw this.run.problem(`the option id threw: ${describeThrown(error)}`, error);
+    }
+    if (typeof name === 'string') return JSON.stringify(name);
+    throw this.run.problem(`the option id must return a string: it returned ${describeValue(name)}`);
+  }
+
+  private encode(name: string): { readonly written?: number } {
+    // A character takes at most three bytes.
+    if (3 * name.length > this.bytes.length) this.bytes = new Uint8Array(6 * name.length);
+    return this.encoder.encodeInto(name, this.bytes);
+  }
+}

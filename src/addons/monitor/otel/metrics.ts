@@ -1,0 +1,111 @@
+import type { Meter, ObservableResult } from '@opentelemetry/api';
+import type { Observer } from '../../../base/contract/pool-observer.js';
+import type { PoolStatus, SolverStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
+import type { FeedId, Task } from '../../../base/contract/task.js';
+
+const SECOND_MS = 1000;
+
+/** The workers of a host that is gone have gone with it. */
+const statesOf = ({ state, host }: WorkerStatus): string[] =>
+  host?.workers.map((worker) => (state === 'lost' || state === 'stopped' ? state : worker.state)) ?? [state];
+
+/** Returns an observer that records counts and durations of a pool. `stop` removes its callbacks from the meter. */
+export function meters(meter: Meter, pool: string, status: () => PoolStatus): { observer: Observer; stop(): void } {
+  const attributes = { 'rearguard.pool.name': pool };
+  const withSolver = (name: string | undefined) =>
+    name ? { ...attributes, 'rearguard.solver.name': name } : attributes;
+  const outcomes = meter.createCounter('rearguard.task.outcomes', {
+    unit: '{task}',
+    description: 'Tasks that have their outcome, by rearguard.outcome: done, failed, cancelled.',
+  });
+  const retries = meter.createCounter('rearguard.task.retries', {
+    unit: '{attempt}',
+    description: 'Attempts that failed and are followed by another.',
+  });
+  const losses = meter.createCounter('rearguard.worker.losses', {
+    unit: '{worker}',
+    description: 'Workers that went away unasked, or were ended by force.',
+  });
+  const runDurations = meter.createHistogram('rearguard.task.duration', {
+    unit: 's',
+    description: 'How long attempts ran, measured in the worker; of a batch the mean.',
+  });
+  const queueDurations = meter.createHistogram('rearguard.task.queue.duration', {
+    unit: 's',
+    description: 'How long tasks waited until they were handed to a worker.',
+  });
+  const gauges = [
+    [
+      'rearguard.task.queued',
+      '{task}',
+      'Tasks that wait for a worker.',
+      (s: SolverStatus) => s.queued + s.waitingRetry,
+    ],
+    ['rearguard.task.active', '{task}', 'Tasks in the hands of workers.', (s: SolverStatus) => s.inFlight],
+  ] as const;
+  const callbacks = gauges.map(([name, unit, description, read]) => {
+    const gauge = meter.createObservableUpDownCounter(name, { unit, description });
+    const callback = (result: ObservableResult): void => {
+      const now = status();
+      if (!now.solvers) return result.observe(read(now), attributes);
+      for (const [solver, share] of Object.entries(now.solvers)) result.observe(read(share), withSolver(solver));
+    };
+    gauge.addCallback(callback);
+    return () => gauge.removeCallback(callback);
+  });
+  const workers = meter.createObservableUpDownCounter('rearguard.worker.count', {
+    unit: '{worker}',
+    description: 'Workers, by rearguard.worker.state.',
+  });
+  const reportWorkers = (result: ObservableResult): void => {
+    const states = status().workers.flatMap(statesOf);
+    for (const state of new Set(states)) {
+      result.observe(states.filter((each) => each === state).length, {
+        ...attributes,
+        'rearguard.worker.state': state,
+      });
+    }
+  };
+  workers.addCallback(reportWorkers);
+  let solvers: ReadonlyMap<FeedId, string> | undefined;
+  const attributesOf = (task: Task | undefined) => withSolver(task && solvers?.get(task.feed));
+  const observer: Observer = {
+    attached(ofFeeds) {
+      solvers = ofFeeds;
+    },
+    started(_worker, tasks, at) {
+      const own = attributesOf(tasks[0]);
+      for (const task of tasks) queueDurations.record((at - task.queuedAt) / SECOND_MS, own);
+    },
+    done(_worker, tasks, times) {
+      const own = attributesOf(tasks[0]);
+      outcomes.add(tasks.length, { ...own, 'rearguard.outcome': 'done' });
+      for (const i of tasks.keys())
+        runDurations.record((typeof times === 'number' ? times : (times[i] as number)) / SECOND_MS, own);
+    },
+    failed(task, { ranMs, error }) {
+      const own = attributesOf(task);
+      outcomes.add(1, { ...own, 'rearguard.outcome': 'failed', 'error.type': error.name });
+      runDurations.record(ranMs / SECOND_MS, { ...own, 'error.type': error.name });
+    },
+    retried(task, { ranMs, error }) {
+      const own = attributesOf(task);
+      retries.add(1, { ...own, 'error.type': error.name });
+      runDurations.record(ranMs / SECOND_MS, { ...own, 'error.type': error.name });
+    },
+    cancelled(tasks) {
+      const own = attributesOf(tasks[0]);
+      outcomes.add(tasks.length, { ...own, 'rearguard.outcome': 'cancelled' });
+    },
+    workerLost() {
+      losses.add(1, attributes);
+    },
+  };
+  return {
+    observer,
+    stop() {
+      for (const remove of callbacks) remove();
+      workers.removeCallback(reportWorkers);
+    },
+  };
+}

@@ -1,0 +1,135 @@
+import type { Attributes, Context, Span, Tracer } from '@opentelemetry/api';
+import { context, propagation, ROOT_CONTEXT, SpanStatusCode, trace } from '#opentelemetry';
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { Observer } from '../../../base/contract/pool-observer.js';
+import type { FeedId, Task } from '../../../base/contract/task.js';
+
+/** An open span, the number of tasks that it is still open for, and the context that their solvers receive. */
+interface Open {
+  readonly span: Span;
+  readonly carrier: Record<string, string>;
+  readonly attempt: number;
+  tasks: number;
+}
+
+/**
+ * Creates spans that last from when tasks are handed to a worker until their answer: one per attempt or one per batch.
+ */
+export class Spans implements Observer {
+  /** Contexts in which streams were opened, and in which unsettled calls were made. */
+  private readonly feeds = new Map<FeedId, Context>();
+  private readonly calls = new Map<string, Context>();
+  private readonly open = new Map<Task, Open>();
+  private solvers: ReadonlyMap<FeedId, string> | undefined;
+  private readonly tracer: Tracer;
+  private readonly pool: string;
+  private readonly each: 'task' | 'batch';
+
+  constructor(tracer: Tracer, pool: string, each: 'task' | 'batch') {
+    this.tracer = tracer;
+    this.pool = pool;
+    this.each = each;
+  }
+
+  attached(solvers: ReadonlyMap<FeedId, string>): void {
+    this.solvers = solvers;
+  }
+
+  opened(feed: FeedId, isOfCalls?: boolean): void {
+    // Each `run()` call has a context of its own.
+    if (!isOfCalls) this.feeds.set(feed, context.active());
+  }
+
+  called(feed: FeedId, index: number): void {
+    this.calls.set(`${feed}/${index}`, context.active());
+  }
+
+  started(worker: number, tasks: readonly Task[], at: number): void {
+    if (this.each === 'batch') {
+      for (const task of tasks) this.end(task);
+      return this.begin(worker, tasks, { 'rearguard.batch.size': tasks.length });
+    }
+    for (const task of tasks) {
+      const before = this.open.get(task);
+      // The task came back before it was started, so this is still the same attempt.
+      if (before?.attempt === task.attempts) {
+        before.span.setAttribute('rearguard.worker.id', worker);
+        continue;
+      }
+      this.end(task);
+      this.begin(worker, [task], {
+        'rearguard.task.id': task.id,
+        'rearguard.task.attempt': task.attempts + 1,
+        'rearguard.task.queue.duration': (at - task.queuedAt) / 1000,
+      });
+    }
+  }
+
+  carried(tasks: readonly Task[]): readonly unknown[] {
+    return tasks.map((task) => this.open.get(task)?.carrier);
+  }
+
+  done(_worker: number, tasks: readonly Task[], _times?: unknown, _at?: number, host?: string): void {
+    for (const task of tasks) this.settled(task, host);
+  }
+
+  failed(task: Task, { error, host }: FailedAttempt): void {
+    this.fail(task, error);
+    this.settled(task, host);
+  }
+
+  retried(task: Task, { error, host }: FailedAttempt): void {
+    this.fail(task, error);
+    this.end(task, host);
+  }
+
+  cancelled(tasks: readonly Task[]): void {
+    for (const task of tasks) {
+      this.open.get(task)?.span.setAttribute('rearguard.outcome', 'cancelled');
+      this.settled(task);
+    }
+  }
+
+  over(feed: FeedId): void {
+    this.feeds.delete(feed);
+  }
+
+  /** Ends all open spans, because their outcome will not be reported any more. */
+  stop(): void {
+    for (const task of [...this.open.keys()]) this.end(task);
+  }
+
+  private begin(workerId: number, tasks: readonly Task[], attributes: Attributes): void {
+    const [first] = tasks as [Task];
+    const parent = this.calls.get(keyOf(first)) ?? this.feeds.get(first.feed) ?? ROOT_CONTEXT;
+    const all: Attributes = { 'rearguard.pool.name': this.pool, 'rearguard.worker.id': workerId, ...attributes };
+    const solver = this.solvers?.get(first.feed);
+    if (solver) all['rearguard.solver.name'] = solver;
+    const span = this.tracer.startSpan(`solve ${this.pool}${solver ? `/${solver}` : ''}`, { attributes: all }, parent);
+    const carrier: Record<string, string> = {};
+    propagation.inject(trace.setSpan(parent, span), carrier);
+    const open = { span, carrier, attempt: first.attempts, tasks: tasks.length };
+    for (const task of tasks) this.open.set(task, open);
+  }
+
+  private fail(task: Task, error: Error): void {
+    const span = this.open.get(task)?.span;
+    span?.recordException((error.cause as Error | undefined) ?? error);
+    span?.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
+    span?.setAttribute('error.type', error.name);
+  }
+
+  private settled(task: Task, host?: string): void {
+    this.end(task, host);
+    this.calls.delete(keyOf(task));
+  }
+
+  private end(task: Task, host?: string): void {
+    const open = this.open.get(task);
+    this.open.delete(task);
+    if (host) open?.span.setAttribute('rearguard.host.name', host);
+    if (open && --open.tasks === 0) open.span.end();
+  }
+}
+
+const keyOf = ({ feed, index }: Task): string => `${feed}/${index}`;

@@ -1,0 +1,155 @@
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { ObservedLoss, Observer } from '../../../base/contract/pool-observer.js';
+import type { Phase } from '../../../base/contract/pool-status.js';
+import type { Task, WorkerId } from '../../../base/contract/task.js';
+import { Lanes } from './lanes.js';
+
+/** How an attempt has ended: `retried` means that it failed and the task had another one. */
+export type AttemptEnd = 'done' | 'failed' | 'retried';
+
+/** One attempt of a task. Times are in milliseconds since the run began. */
+export interface Attempt {
+  readonly lane: number;
+  readonly from: number;
+  readonly to: number;
+  readonly end: AttemptEnd;
+  readonly task: Task;
+  readonly host?: string | undefined;
+  readonly failure?: FailedAttempt;
+}
+
+/** What happens in a run, in the order in which the pool learns of it. */
+export interface RunEvents {
+  attempt(attempt: Attempt): void;
+  /** A worker was lost. `from`: since when it was busy with tasks that have no attempt here, as they run again; `at` if it was idle. */
+  lost(lane: number, from: number, at: number, reason: string): void;
+  cancelled(count: number): void;
+  /** The run is over: nothing more comes. */
+  over(phase: Phase, at: number): void;
+}
+
+/** Two attempts that overlap by less were one after the other: their results only arrived late. */
+const JITTER_MS = 5;
+
+/**
+ * Finds out when each attempt has run, and calls `begin` for each run. The pool knows only how long an attempt took and
+ * when its batch of results arrived.
+ */
+export class AttemptObserver implements Observer {
+  readonly wantsTimes = true;
+  private readonly begin: () => RunEvents;
+  private events: RunEvents | undefined;
+  private lanes = new Lanes();
+  /** When the last attempt of each lane has ended. */
+  private ends: number[] = [];
+  /** For each lane, the number of tasks that its worker has, and since when it has had some. */
+  private inHand: { count: number; since: number }[] = [];
+  private beganAt = 0;
+
+  constructor(begin: () => RunEvents) {
+    this.begin = begin;
+  }
+
+  opened(): void {
+    this.run();
+  }
+
+  workerReady(worker: WorkerId): void {
+    this.run();
+    this.inHand[this.lanes.of(worker)] = { count: 0, since: 0 };
+  }
+
+  started(worker: WorkerId, tasks: readonly Task[]): void {
+    this.run();
+    const lane = this.lanes.of(worker);
+    const { count, since } = this.inHand[lane] ?? { count: 0, since: 0 };
+    this.inHand[lane] = { count: count + tasks.length, since: count > 0 ? since : this.now() };
+  }
+
+  done(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number, host?: string): void {
+    const { attempt } = this.run();
+    const lane = this.lanes.of(worker);
+    const time = typeof times === 'number' ? () => times : (i: number) => times[i] ?? 0;
+    let total = 0;
+    for (let i = 0; i < tasks.length; i++) total += time(i);
+    const end = this.now();
+    // Attempts that took longer together than there was time have run at the same time.
+    const areParallel = total > at - (tasks[0] as Task).leasedAt + JITTER_MS;
+    const earliest = this.ends[lane] ?? 0;
+    let from = Math.max(0, end - total);
+    if (from < earliest && earliest - from < JITTER_MS) from = earliest;
+    for (let i = 0; i < tasks.length; i++) {
+      const ms = time(i);
+      if (areParallel) from = Math.max(0, end - ms);
+      attempt({ lane, from, to: from + ms, end: 'done', task: tasks[i] as Task, host });
+      from += ms;
+    }
+    this.ends[lane] = areParallel ? end : from;
+    this.settled(lane, tasks);
+  }
+
+  failed(task: Task, last: FailedAttempt): void {
+    this.unsuccessful('failed', task, last);
+  }
+
+  retried(task: Task, last: FailedAttempt): void {
+    this.unsuccessful('retried', task, last);
+  }
+
+  cancelled(tasks: readonly Task[]): void {
+    this.run().cancelled(tasks.length);
+  }
+
+  workerLost(worker: WorkerId, { reason }: ObservedLoss): void {
+    const events = this.run();
+    const lane = this.lanes.of(worker);
+    const at = this.now();
+    const { count, since } = this.inHand[lane] ?? { count: 0, since: 0 };
+    events.lost(lane, count > 0 ? Math.max(since, this.ends[lane] ?? 0) : at, at, reason);
+    this.lanes.leave(worker);
+  }
+
+  workerStopped(worker: WorkerId): void {
+    this.lanes.leave(worker);
+  }
+
+  phase(phase: Phase): void {
+    if (phase === 'stopped' || phase === 'failed') this.end(phase);
+  }
+
+  /** Ends the run, if there is one. A pool that was never used has a run without tasks. */
+  end(phase: Phase): void {
+    const events = this.beganAt === 0 ? this.run() : this.events;
+    this.events = undefined;
+    events?.over(phase, this.now());
+  }
+
+  private now(): number {
+    return performance.now() - this.beganAt;
+  }
+
+  /** The current run. The first event after the end of the last one begins another. */
+  private run(): RunEvents {
+    if (this.events) return this.events;
+    this.lanes = new Lanes();
+    this.ends = [];
+    this.inHand = [];
+    this.beganAt = performance.now();
+    this.events = this.begin();
+    return this.events;
+  }
+
+  private unsuccessful(end: AttemptEnd, task: Task, failure: FailedAttempt): void {
+    const { attempt } = this.run();
+    const lane = this.lanes.of(failure.workerId);
+    const to = this.now();
+    attempt({ lane, from: Math.max(0, to - failure.ranMs), to, end, task, failure, host: failure.host });
+    this.settled(lane, [task]);
+  }
+
+  private settled(lane: number, tasks: readonly Task[]): void {
+    const hand = this.inHand[lane];
+    // A duplicate has the outcome of another task: the worker never had it.
+    if (hand && tasks[0]?.leasedAt !== 0) hand.count = Math.max(0, hand.count - tasks.length);
+  }
+}

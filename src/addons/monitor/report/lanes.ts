@@ -1,0 +1,35 @@
+import type { WorkerId } from '../../../base/contract/task.js';
+
+/** Workers that are gone but still known, because their last attempts are reported afterwards. */
+const MOST_GONE = 256;
+
+/**
+ * Gives each worker a lane: a row of the timeline. A replacement takes the lane that has become free, so there are about
+ * as many lanes as workers at a time, however many workers are lost or recycled.
+ */
+export class Lanes {
+  count = 0;
+  private readonly lanes = new Map<WorkerId, number>();
+  private readonly free: number[] = [];
+  private readonly gone = new Set<WorkerId>();
+
+  of(worker: WorkerId): number {
+    const known = this.lanes.get(worker);
+    if (known !== undefined) return known;
+    const lane = this.free.sort((a, b) => a - b).shift() ?? this.count++;
+    this.lanes.set(worker, lane);
+    return lane;
+  }
+
+  /** The worker has ended. */
+  leave(worker: WorkerId): void {
+    const lane = this.lanes.get(worker);
+    if (lane === undefined || this.gone.has(worker)) return;
+    this.free.push(lane);
+    this.gone.add(worker);
+    if (this.gone.size <= MOST_GONE) return;
+    const [oldest] = this.gone as Set<WorkerId> & Iterable<WorkerId>;
+    this.gone.delete(oldest as WorkerId);
+    this.lanes.delete(oldest as WorkerId);
+  }
+}

@@ -1,0 +1,152 @@
+import { Heap } from '../../../base/collections/heap.js';
+import type { Phase } from '../../../base/contract/pool-status.js';
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { originalError } from '../../../base/errors/original-error.js';
+import type { Attempt, AttemptEnd, RunEvents } from './attempt-observer.js';
+import { taskText, truncated } from './task-text.js';
+import { TimeSeries } from './time-series.js';
+
+/** Attempts that the timeline shows one by one: the longest. */
+const MOST_BARS = 1_000;
+const MOST_SLOWEST = 20;
+const MOST_FAILURES = 100;
+const MOST_LOSSES = 200;
+/** Steps of the histogram for each doubling of a duration. The page knows it as well. */
+const STEPS = 4;
+
+/** What the page shows of a run. Times are in milliseconds, from the beginning of the run. */
+export interface RunRecord {
+  /** When the run began, in milliseconds since the epoch. */
+  readonly beganAt: number;
+  readonly phase: Phase;
+  readonly ms: number;
+  readonly lanes: number;
+  readonly done: number;
+  readonly failed: number;
+  readonly retried: number;
+  readonly cancelled: number;
+  readonly lost: number;
+  readonly bucketMs: number;
+  /** For each bucket of time, the tasks that were done, and the attempts that failed. */
+  readonly doneByTime: readonly number[];
+  readonly failedByTime: readonly number[];
+  /** For each lane, how long it was busy in each bucket of time. */
+  readonly busyByTime: readonly (readonly number[])[];
+  /** The longest attempts, and all if there are few. */
+  readonly bars: readonly Bar[];
+  readonly losses: readonly Loss[];
+  /** How many attempts took from 2^(step/4) to 2^((step+1)/4) ms, by step. */
+  readonly durations: readonly (readonly [step: number, count: number])[];
+  readonly slowest: readonly Bar[];
+  /** The first tasks that failed. */
+  readonly failures: readonly Failure[];
+}
+
+export interface Bar {
+  readonly lane: number;
+  readonly from: number;
+  readonly to: number;
+  readonly end: AttemptEnd;
+  readonly task: string;
+  readonly host?: string | undefined;
+}
+
+/** A lost worker, and since when it was busy with a task that had to run again. */
+export interface Loss {
+  readonly lane: number;
+  readonly from: number;
+  readonly at: number;
+  readonly reason: string;
+}
+
+export interface Failure {
+  readonly task: string;
+  readonly host?: string | undefined;
+  readonly error: string;
+  readonly attempts: number;
+  readonly ms: number;
+  /** What the last attempt printed at its end. */
+  readonly printed: readonly string[];
+}
+
+/** Keeps what the page shows of a run, in memory that does not grow with the number of tasks. */
+export class RunRecorder implements RunEvents {
+  private readonly beganAt = Date.now();
+  private readonly series = new TimeSeries();
+  private readonly bars = new Heap<Bar>(
+    (a, b) => a.to - a.from < b.to - b.from,
+    () => undefined,
+  );
+  private readonly durations = new Map<number, number>();
+  private readonly failures: Failure[] = [];
+  private readonly losses: Loss[] = [];
+  private readonly save: (record: RunRecord) => void;
+  private readonly counts: Record<AttemptEnd, number> = { done: 0, failed: 0, retried: 0 };
+  private cancelledCount = 0;
+  private lostCount = 0;
+  private lanes = 0;
+
+  /** @param save - called once, at the end of the run */
+  constructor(save: (record: RunRecord) => void) {
+    this.save = save;
+  }
+
+  // A property, because the observer calls it for each task without this object.
+  readonly attempt = (attempt: Attempt): void => {
+    const { lane, from, to, end, task, failure } = attempt;
+    this.counts[end]++;
+    this.lanes = Math.max(this.lanes, lane + 1);
+    this.series.addTime(`busy ${lane}`, from, to);
+    this.series.add(end === 'done' ? 'done' : 'failed', to, 1);
+    const step = Math.floor(Math.log2(Math.max(to - from, 0.001)) * STEPS);
+    this.durations.set(step, (this.durations.get(step) ?? 0) + 1);
+    this.keepLongest(attempt);
+    if (end !== 'failed' || this.failures.length >= MOST_FAILURES) return;
+    this.failures.push({
+      task: taskText(task.value),
+      host: attempt.host,
+      error: truncated(describeThrown(originalError(failure?.error))),
+      attempts: failure?.attempt ?? 1,
+      ms: to - from,
+      printed: (failure?.logs ?? []).map(({ text }) => truncated(text)),
+    });
+  };
+
+  lost(lane: number, from: number, at: number, reason: string): void {
+    this.lostCount++;
+    if (this.losses.length < MOST_LOSSES) this.losses.push({ lane, from, at, reason: truncated(reason) });
+  }
+
+  cancelled(count: number): void {
+    this.cancelledCount += count;
+  }
+
+  over(phase: Phase, at: number): void {
+    const bars = this.bars.clear();
+    this.save({
+      beganAt: this.beganAt,
+      phase,
+      ms: at,
+      lanes: this.lanes,
+      ...this.counts,
+      cancelled: this.cancelledCount,
+      lost: this.lostCount,
+      doneByTime: this.series.upTo('done', at),
+      failedByTime: this.series.upTo('failed', at),
+      busyByTime: Array.from({ length: this.lanes }, (_, lane) => this.series.upTo(`busy ${lane}`, at)),
+      bucketMs: this.series.bucketMs,
+      bars,
+      losses: this.losses,
+      durations: [...this.durations].sort(([a], [b]) => a - b),
+      slowest: bars.slice(-MOST_SLOWEST).reverse(),
+      failures: this.failures,
+    });
+  }
+
+  private keepLongest({ lane, from, to, end, task, host }: Attempt): void {
+    const shortest = this.bars.size < MOST_BARS ? undefined : this.bars.peek();
+    if (shortest && shortest.to - shortest.from >= to - from) return;
+    if (shortest) this.bars.pop();
+    this.bars.push({ lane, from, to, end, host, task: taskText(task.value) });
+  }
+}

@@ -1,0 +1,150 @@
+import { closeSync, writeSync } from 'node:fs';
+import type { Phase } from '../../../base/contract/pool-status.js';
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { originalError } from '../../../base/errors/original-error.js';
+import { type Attempt, AttemptObserver, type RunEvents } from './attempt-observer.js';
+import { observeInto, type Reportable } from './observed-pool.js';
+import { openOutput } from './open-output.js';
+import { taskText } from './task-text.js';
+
+/** Attempts that get an event of their own. Viewers become slow with more. */
+const MOST_SINGLE = 500_000;
+/** Length in ms from which an event for several attempts is written. */
+const SUMMARY_MS = 10;
+const CHUNK = 64 * 1024;
+/**
+ * Attempts that follow each other may seem to overlap by this much, in µs, because their times come from two clocks. Viewers
+ * would draw them as one inside the other.
+ */
+const OVERLAP_US = 500;
+/** Rows of a worker that runs several tasks at a time. */
+const MOST_ROWS = 1_000;
+
+/**
+ * Writes what ran when, in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
+ * `chrome://tracing`.
+ *
+ * Each worker is a thread of the trace, and each attempt of a task an event with the task as its name. Lost workers are
+ * marked. After 500,000 attempts, the short ones are written together, as one event for each 10 ms. The file is written
+ * while the pool works, about 150 bytes for each event, and can be read even if the process is killed.
+ *
+ * Call `trace` before the run begins: what happened before is missing.
+ *
+ * @param pool - what `openPool` or `workerPool` returned.
+ * @param file - path of the file. An existing file is replaced. Each run of a mission replaces that of the run before.
+ * @returns a function that ends the trace, for a pool that stays open.
+ * @throws OptionError: `pool` is not a pool, or the file cannot be written.
+ * @example
+ * {@includeCode ../../../../docs/snippets/guides/report.ts}
+ */
+export function trace(pool: Reportable, file: string | URL): () => void {
+  const observer = new AttemptObserver(() => new TraceWriter(openOutput(file)));
+  const stop = observeInto(file, pool, observer);
+  return () => {
+    stop();
+    observer.end('running');
+  };
+}
+
+interface Summary {
+  readonly from: number;
+  to: number;
+  count: number;
+}
+
+/** Writes the events of one run into an open file, and closes it. */
+export class TraceWriter implements RunEvents {
+  private readonly file: number;
+  private readonly mostSingle: number;
+  private text = '[\n{"name":"process_name","ph":"M","pid":1,"args":{"name":"rearguard"}}';
+  private single = 0;
+  /** For each row of each lane, when its last event has ended, in µs. */
+  private readonly rows: number[][] = [];
+  private readonly summaries: (Summary | undefined)[] = [];
+
+  constructor(file: number, mostSingle: number = MOST_SINGLE) {
+    this.file = file;
+    this.mostSingle = mostSingle;
+  }
+
+  readonly attempt = (attempt: Attempt): void => {
+    const { lane, from, to, end, task, failure } = attempt;
+    if (this.single >= this.mostSingle && end === 'done' && to - from < SUMMARY_MS)
+      return this.summarize(lane, from, to);
+    this.single++;
+    const args = {
+      task: taskText(task.value),
+      host: attempt.host,
+      attempt: task.attempts + 1,
+      ...(failure && { error: describeThrown(originalError(failure.error)) }),
+    };
+    this.event(lane, from, to, args.task.slice(0, 60), args, end);
+  };
+
+  lost(lane: number, _from: number, at: number, reason: string): void {
+    const { ts, tid } = this.placeOf(lane, at, at);
+    this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid });
+  }
+
+  cancelled(): void {
+    // A task that never ran is no part of the trace.
+  }
+
+  over(_phase: Phase): void {
+    for (const lane of this.summaries.keys()) this.endSummary(lane);
+    this.flush('\n]\n');
+    closeSync(this.file);
+  }
+
+  /** Adds a short attempt to the event of those before it. */
+  private summarize(lane: number, from: number, to: number): void {
+    const summary = this.summaries[lane];
+    if (summary && to - summary.from < SUMMARY_MS) {
+      summary.to = Math.max(summary.to, to);
+      summary.count++;
+      return;
+    }
+    this.endSummary(lane);
+    this.summaries[lane] = { from, to, count: 1 };
+  }
+
+  private endSummary(lane: number): void {
+    const summary = this.summaries[lane];
+    this.summaries[lane] = undefined;
+    if (summary) this.event(lane, summary.from, summary.to, `${summary.count} tasks`, {}, 'done');
+  }
+
+  private event(lane: number, from: number, to: number, name: string, args: object, cat: string): void {
+    this.write({ name, cat, ph: 'X', ...this.placeOf(lane, from, to), pid: 1, args });
+  }
+
+  /**
+   * Returns the row of an event, and its times in whole microseconds. Events of one row may not overlap, so tasks that run at
+   * the same time get rows of their own.
+   */
+  private placeOf(lane: number, from: number, to: number): { ts: number; dur: number; tid: number } {
+    this.rows[lane] ??= [];
+    const rows = this.rows[lane] as number[];
+    const beganAt = Math.round(from * 1_000);
+    let row = rows.findIndex((end) => end <= beganAt + OVERLAP_US);
+    if (row < 0) {
+      row = Math.min(rows.length, MOST_ROWS - 1);
+      const name = `worker ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;
+      this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: lane * MOST_ROWS + row + 1, args: { name } });
+    }
+    const ts = Math.max(beganAt, rows[row] ?? 0);
+    const end = Math.max(ts, Math.round(to * 1_000));
+    rows[row] = end;
+    return { ts, dur: end - ts, tid: lane * MOST_ROWS + row + 1 };
+  }
+
+  private write(event: object): void {
+    this.text += `,\n${JSON.stringify(event)}`;
+    if (this.text.length > CHUNK) this.flush('');
+  }
+
+  private flush(end: string): void {
+    writeSync(this.file, this.text + end);
+    this.text = '';
+  }
+}

@@ -1,0 +1,104 @@
+import type { Colors } from 'picocolors/types.js';
+import type { PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
+import { fitted, type Piece } from './fit-line.js';
+import { about, count, duration, number, percent, perSecond, span } from './format-numbers.js';
+import { finishedOf, isPresent, type Scene, settledOf, troubles } from './progress-lines.js';
+
+const LEVELS = [...'▁▂▃▄▅▆▇█'];
+const SPINNER = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
+const MOST_WORKERS = 32;
+const WORKERS = { one: 'worker', many: 'workers' };
+const HOSTS = { one: 'host', many: 'hosts' };
+
+/** Returns the lines of the board: progress, workers, problems and the user's details. */
+export function board(status: PoolStatus, scene: Scene): string[] {
+  const lines = [progress(status, scene), crew(status, scene), trouble(status, scene)];
+  if (scene.details !== '') lines.push(fitted([{ text: scene.details }], scene.columns));
+  return lines.filter((line) => line !== '');
+}
+
+function progress(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scene): string {
+  const settled = settledOf(status);
+  const { total, etaMs, rate, phase } = status;
+  const speed: Piece = { text: perSecond(rate), rank: 3 };
+  const elapsed: Piece = { text: duration(elapsedMs), paint: colors.dim, rank: 5 };
+  if (total === undefined || total === 0) {
+    const spinner = SPINNER[Math.floor(elapsedMs / 100) % SPINNER.length] as string;
+    const position = { text: count(finishedOf(status), unit) };
+    return fitted([{ text: spinner, paint: colors.cyan }, state(status, colors), position, speed, elapsed], columns);
+  }
+  const width = Math.min(Math.max(Math.floor(columns * 0.3), 6), 32);
+  const filled = Math.floor((Math.min(settled, total) / total) * width);
+  const paint = phase === 'failed' ? colors.red : colors.green;
+  const bar: Piece = {
+    text: '━'.repeat(filled) + '─'.repeat(width - filled),
+    paint: (text) => paint(text.slice(0, filled)) + colors.dim(text.slice(filled)),
+    rank: 1,
+  };
+  const done: Piece = { text: percent(settled, total).padStart(4), paint: colors.bold };
+  const remaining: Piece | undefined =
+    etaMs === undefined || settled >= total ? undefined : { text: `${about(etaMs)} left`, rank: 2 };
+  const position: Piece = { text: `${number(settled)} of ${count(total, unit)}`, rank: 4 };
+  return fitted([bar, done, state(status, colors), remaining, position, speed, elapsed], columns);
+}
+
+/** Names a state that the user may not expect. */
+function state({ phase, closing, paused, storageFull }: PoolStatus, colors: Colors): Piece | undefined {
+  if (phase === 'failed') return { text: 'stopping', paint: colors.red };
+  if (storageFull) return { text: 'storage full', paint: colors.red };
+  if (closing) return { text: 'draining', paint: colors.yellow };
+  return paused ? { text: 'paused', paint: colors.yellow } : undefined;
+}
+
+function crew({ workers, inFlight, queued, ranMs }: PoolStatus, { columns, colors }: Scene): string {
+  const shown = workers.slice(0, MOST_WORKERS);
+  const bars: Piece = {
+    text: shown.map(level).join('') + (workers.length > MOST_WORKERS ? '…' : ''),
+    paint: () =>
+      shown.map((worker) => paintOf(worker, colors)(level(worker))).join('') +
+      (workers.length > MOST_WORKERS ? '…' : ''),
+  };
+  const here = workers.filter(isPresent);
+  const areHosts = workers.some(({ host }) => host);
+  const onHosts = here.flatMap(({ host }) => host?.workers ?? []).filter(isPresent);
+  return fitted(
+    [
+      bars,
+      {
+        text:
+          workers.length > 0 ? `${count(here.length, areHosts ? HOSTS : WORKERS)}: ${states(workers)}` : 'no workers',
+      },
+      onHosts.length > 0 ? { text: count(onHosts.length, WORKERS), rank: 1 } : undefined,
+      { text: `${number(inFlight)} in flight, ${number(queued)} queued`, paint: colors.dim, rank: 1 },
+      ranMs && { text: `a task takes ${span(ranMs.p50)}, 1 in 100 ${span(ranMs.p99)}`, paint: colors.dim, rank: 2 },
+    ],
+    columns,
+  );
+}
+
+const level = ({ state, busyShare }: WorkerStatus): string => {
+  if (state === 'lost') return '✖';
+  if (state === 'stopped' || state === 'starting') return '·';
+  return LEVELS[Math.min(Math.floor(busyShare * LEVELS.length), LEVELS.length - 1)] as string;
+};
+
+function paintOf({ state }: WorkerStatus, colors: Colors): (text: string) => string {
+  if (state === 'busy') return colors.green;
+  if (state === 'lost') return colors.red;
+  return state === 'idle' ? colors.cyan : colors.dim;
+}
+
+/** `3 busy, 1 starting` */
+function states(workers: readonly WorkerStatus[]): string {
+  const order = ['busy', 'idle', 'starting', 'stopping', 'stopped', 'lost'] as const;
+  return order
+    .map((state) => [workers.filter((worker) => worker.state === state).length, state] as const)
+    .filter(([some]) => some > 0)
+    .map(([some, state]) => `${some} ${state}`)
+    .join(', ');
+}
+
+function trouble(status: PoolStatus, { columns, colors }: Scene): string {
+  const pieces = troubles(status).map(({ text, bad }) => ({ text, paint: bad ? colors.red : colors.yellow }));
+  return pieces.length > 0 ? fitted(pieces, columns) : '';
+}

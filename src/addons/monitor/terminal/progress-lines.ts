@@ -1,0 +1,74 @@
+import type { Colors } from 'picocolors/types.js';
+import type { PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
+import { fitted } from './fit-line.js';
+import { about, count, duration, number, percent, perSecond, type Unit } from './format-numbers.js';
+
+/** What is shown in addition to the status, and how. */
+export interface Scene {
+  readonly unit: Unit;
+  readonly elapsedMs: number;
+  /** A line of text from the user. */
+  readonly details: string;
+  readonly columns: number;
+  readonly colors: Colors;
+}
+
+export const isPresent = ({ state }: Pick<WorkerStatus, 'state'>): boolean => state !== 'stopped' && state !== 'lost';
+
+/** Tasks that need no more work. */
+export const settledOf = ({ done, failed, cancelled }: PoolStatus): number => done + failed + cancelled;
+
+/** Tasks that were worked on to their end. */
+export const finishedOf = ({ done, failed }: PoolStatus): number => done + failed;
+
+/** Lists what went wrong. `bad` is set if something was lost. */
+export function troubles(status: PoolStatus): { readonly text: string; readonly bad: boolean }[] {
+  const all = [
+    [status.failed, '✖', 'failed', true],
+    [status.lostWorkers, '✖', status.lostWorkers === 1 ? 'worker lost' : 'workers lost', true],
+    [status.retried, '↻', status.retried === 1 ? 'attempt repeated' : 'attempts repeated', false],
+    [status.dropped, '✖', 'dropped', true],
+    [status.cancelled, '○', 'cancelled', false],
+  ] as const;
+  return all
+    .filter(([some]) => some > 0)
+    .map(([some, sign, what, bad]) => ({ text: `${sign} ${number(some)} ${what}`, bad }));
+}
+
+/** Returns the progress as one plain line, for logs. */
+export function logLine(status: PoolStatus, { unit, elapsedMs, details }: Scene): string {
+  const settled = settledOf(status);
+  const { total, etaMs, rate } = status;
+  const position =
+    total === undefined || total === 0
+      ? count(finishedOf(status), unit)
+      : `${number(settled)} of ${count(total, unit)} (${percent(settled, total)})`;
+  const remaining = etaMs === undefined || total === undefined || settled >= total ? undefined : `${about(etaMs)} left`;
+  const words = [
+    status.closing ? 'draining' : status.paused ? 'paused' : undefined,
+    status.storageFull && 'storage full',
+    position,
+    perSecond(rate),
+    remaining,
+    ...troubles(status).map(({ text }) => text.slice(2)),
+    details,
+  ];
+  return [...words.filter((word) => word), duration(elapsedMs)].join(', ');
+}
+
+/** Returns the line that sums up the work at the end. */
+export function lastLine(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scene): string {
+  const finished = finishedOf(status);
+  const isGood = status.phase === 'stopped' && status.failed === 0 && !(status.closing && status.cancelled > 0);
+  const sign = isGood ? '✔' : status.phase === 'failed' ? '✖' : '!';
+  const paint = isGood ? colors.green : status.phase === 'failed' ? colors.red : colors.yellow;
+  return fitted(
+    [
+      { text: sign, paint },
+      { text: `${count(finished, unit)} in ${duration(elapsedMs)}`, paint: colors.bold },
+      { text: perSecond((finished * 1000) / Math.max(elapsedMs, 1)), paint: colors.dim, rank: 1 },
+      ...troubles(status).map(({ text, bad }) => ({ text, paint: bad ? colors.red : colors.yellow })),
+    ],
+    columns,
+  );
+}

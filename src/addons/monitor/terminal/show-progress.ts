@@ -1,0 +1,140 @@
+import picocolors from 'picocolors';
+import type { Observable } from 'rxjs';
+import type { PoolStatus } from '../../../base/contract/pool-status.js';
+import { callable, checkAll, need, or, type Rules } from '../../../platform/option-rules.js';
+import type { Unit } from './format-numbers.js';
+import { board } from './progress-board.js';
+import { lastLine, logLine, type Scene } from './progress-lines.js';
+import { type ProgressScreen, surfaceOf } from './screen.js';
+
+/** What progress can be shown of: what `openPool` or `workerPool` returned. */
+export interface Watched {
+  readonly status$: Observable<PoolStatus>;
+}
+
+/** Options of `showProgress`. An option that is `undefined` has its default. */
+export interface ProgressOptions {
+  /** Where the progress is shown. Default: `process.stderr`. */
+  readonly screen?: ProgressScreen | undefined;
+  /** The word for a task: `'file'`, or `['entry', 'entries']` if the plural is irregular. Default `'task'`. */
+  readonly unit?: string | readonly [one: string, many: string] | undefined;
+  /** Returns a line of your own, shown below the board. Called each time the board is drawn. */
+  details?(): string;
+  /** Whether the board is removed at the end. Default false: it is replaced by one line that sums up the work. */
+  readonly clear?: boolean | undefined;
+}
+
+/** Controls a progress display. */
+export interface Progress extends Disposable {
+  /** Writes a line above the board. Use this instead of `console.log`, whose output the board would overwrite. */
+  log(text: string): void;
+  /** Stops the display. Idempotent. Called automatically when the pool has stopped. */
+  end(): void;
+}
+
+const LIVE_MS = 80;
+const FIRST_LINE_MS = 1_000;
+const LINES_MS = 5_000;
+
+/**
+ * Shows the progress of a pool. On a terminal, it draws a board: how far and how fast the work is, what the workers do,
+ * and what went wrong. Elsewhere and in CI, it writes a plain line every five seconds.
+ *
+ * The board fits the width of the terminal, respects `NO_COLOR` and `FORCE_COLOR`, does not change the cursor or
+ * Ctrl-C, and does not keep the process alive. `showProgress` subscribes to `status$`, which starts nothing: a mission
+ * is shown once it has started.
+ *
+ * @param pool - what `openPool` or `workerPool` returned.
+ * @param options - where and how the progress is shown.
+ * @returns an object that writes lines above the board and stops the display. The display stops by itself when the pool
+ * has stopped or failed.
+ * @throws OptionError: an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../../docs/snippets/guides/progress.ts}
+ */
+export function showProgress(pool: Watched, options?: ProgressOptions): Progress {
+  const { screen, unit, details, clear } = checkAll<Checked>(options, RULES);
+  const surface = surfaceOf(screen, process.env);
+  const colors = picocolors.createColors(surface.hasColors);
+  let status: PoolStatus | undefined;
+  let beganAt: number | undefined;
+  let ended = false;
+  let timer: NodeJS.Timeout | undefined;
+
+  const scene = (): Scene => ({
+    unit: unitOf(unit),
+    elapsedMs: performance.now() - (beganAt ?? 0),
+    details: details?.() ?? '',
+    columns: surface.columns(),
+    colors,
+  });
+  const draw = (): void => {
+    if (status) surface.draw(surface.isLive ? board(status, scene()) : [logLine(status, scene())]);
+  };
+  const begin = (): void => {
+    beganAt = performance.now();
+    const scheduleDraw = (ms: number): void => {
+      timer = setTimeout(() => {
+        draw();
+        scheduleDraw(surface.isLive ? LIVE_MS : LINES_MS);
+      }, ms).unref();
+    };
+    scheduleDraw(surface.isLive ? LIVE_MS : FIRST_LINE_MS);
+  };
+  const end = (): void => {
+    if (ended) return;
+    ended = true;
+    clearTimeout(timer);
+    subscription.unsubscribe();
+    if (clear) surface.clear();
+    else if (status && beganAt !== undefined) surface.draw([lastLine(status, scene())]);
+    surface.leave();
+  };
+  const subscription = pool.status$.subscribe((latest) => {
+    if (ended) return;
+    const hasStartedClosing = latest.closing && status?.closing === false;
+    status = latest;
+    if (beganAt === undefined && latest.phase !== 'new') begin();
+    if (hasStartedClosing && beganAt !== undefined) draw();
+    if (isOver(latest)) queueMicrotask(end);
+  });
+  return { log: (text) => surface.print(text), end, [Symbol.dispose]: end };
+}
+
+const isOver = ({ phase, workers }: PoolStatus): boolean =>
+  phase === 'stopped' || (phase === 'failed' && workers.every(({ state }) => state === 'stopped' || state === 'lost'));
+
+const unitOf = (unit: string | readonly [string, string]): Unit =>
+  typeof unit === 'string' ? { one: unit, many: `${unit}s` } : { one: unit[0], many: unit[1] };
+
+interface Checked {
+  readonly screen: ProgressScreen;
+  readonly unit: string | readonly [one: string, many: string];
+  readonly details: (() => string) | undefined;
+  readonly clear: boolean;
+}
+
+const RULES: Rules<Checked> = {
+  screen: (given) =>
+    or(
+      need<ProgressScreen>(
+        'something with a write function',
+        (screen: ProgressScreen | null) => typeof screen?.write === 'function',
+      ),
+      process.stderr,
+    )(given, 'screen'),
+  unit: or(
+    need<Checked['unit']>(
+      'a word, or an array of two: one and many',
+      (unit: unknown) =>
+        typeof unit === 'string' ||
+        (Array.isArray(unit) && unit.length === 2 && unit.every((each) => typeof each === 'string')),
+    ),
+    'task',
+  ),
+  details: or(callable<() => string>()),
+  clear: or(
+    need<boolean>('true or false', (given) => typeof given === 'boolean'),
+    false,
+  ),
+};

@@ -1,0 +1,11 @@
+import type * as Transport from '@nats-io/transport-node';
+import { requirePackage } from '../../../platform/node/require-packages.js';
+
+// Node loads this module for `#nats-client`. Bundlers load the package itself.
+const transport = requirePackage('rearguard/nats', '@nats-io/transport-node') as typeof Transport;
+
+export const connect: typeof Transport.connect = transport.connect;
+export const createInbox: typeof Transport.createInbox = transport.createInbox;
+export const credsAuthenticator: typeof Transport.credsAuthenticator = transport.credsAuthenticator;
+export const nuid: typeof Transport.nuid = transport.nuid;
+export const headers: typeof Transport.headers = transport.headers;

@@ -1,0 +1,330 @@
+import type { Broker, Connector } from '../../../base/contract/broker.js';
+import type { PoolStatus } from '../../../base/contract/pool-status.js';
+import type { SolverOffer } from '../../../base/contract/solver.js';
+import type { WorkerId } from '../../../base/contract/task.js';
+import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
+import type { DownFrame } from '../../../base/wire/worker-frames.js';
+import { AttemptLines } from '../../../platform/node/logs/attempt-lines.js';
+import type { PoolEngine } from '../../../pool/pool-engine.js';
+import type { PoolCrew } from '../../../pool/pool-types.js';
+import { withText } from '../../../pool/status/status-text.js';
+import { ThroughputMeter } from '../../../pool/status/throughput.js';
+import { assemblePool } from '../../../pool/topology.js';
+import type { MemberHandle } from '../../../quorum/quorum-members.js';
+import type { CheckedController } from '../options/check-nats-options.js';
+import { checkMessageSize } from '../protocol/channel.js';
+import { encode } from '../protocol/codec.js';
+import type { HostFailure, Joined, LogMessage, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
+import { warnOfShortAckWait } from '../protocol/server-outages.js';
+import { SharedGate } from '../shared/shared-gate.js';
+import { HostRegistry } from './host-registry.js';
+import type { JournalPort } from './journal-port.js';
+import type { RemoteHost } from './remote-host.js';
+import { RemoteSlots } from './remote-slots.js';
+import { streamBudgets } from './result-budget.js';
+
+/** Signs of life within the shortest time limit. */
+const HEARTBEATS = 6;
+/** So many lost hosts stay in the status. */
+const SHOWN_LOST = 8;
+
+/** What leads a crew: it decides when hosts are invited, and when the connection may be closed. */
+export interface CrewLeader {
+  readonly journal?: JournalPort;
+  connected(broker: Broker): void;
+  /** The pool needs no workers any more. Called once. */
+  stopped(): void;
+  failed(error: unknown): void;
+}
+
+/** The crew of a controller: the workers of hosts, which come and go by themselves. */
+export class RemoteCrew implements PoolCrew {
+  readonly id: string;
+  readonly engine: PoolEngine;
+  registry: HostRegistry | undefined;
+  isStopping = false;
+  private readonly options: CheckedController;
+  private readonly connector: Connector;
+  private readonly leader: CrewLeader;
+  private readonly slots: RemoteSlots;
+  /** A stored run has a budget of its own. */
+  private readonly limitResults: ReturnType<typeof streamBudgets> | undefined;
+  private readonly gate: SharedGate | undefined;
+  private readonly disconnect: (done: () => void) => void;
+  private readonly shown = new Set<RemoteHost>();
+  private readonly broadcasts: unknown[] = [];
+  private readonly meter: ThroughputMeter;
+  private readonly lastLines = new AttemptLines();
+  /** What the worker file of the first host that fitted calls. */
+  private solverKind: string | undefined;
+  private misfit: { readonly offer: SolverOffer | undefined } | undefined;
+  private lostWorkers = 0;
+  /** The worker that was lost last. All its slots report it. */
+  private lastLost = '';
+  private isInHaste = false;
+  private isParting = false;
+  private haveTasksEnded = false;
+  private isClosing = false;
+  private isClosed = false;
+  /** A member of the quorum from `stop` until the connection is closed. */
+  private connection: MemberHandle | undefined;
+
+  constructor(options: CheckedController, connector: Connector, leader: CrewLeader) {
+    const { clock } = connector;
+    warnOfShortAckWait(options.ackWait);
+    this.options = options;
+    this.connector = connector;
+    this.leader = leader;
+    this.id = connector.uniqueId();
+    this.meter = new ThroughputMeter(clock.now(), 1);
+    this.engine = assemblePool(options, clock, () => this);
+    this.limitResults = leader.journal ? undefined : streamBudgets(this.engine.stages.dispatcher, options.queueBytes);
+    this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now());
+    const { shared } = options;
+    this.gate =
+      shared &&
+      new SharedGate({
+        options,
+        shared,
+        connector,
+        controller: this.id,
+        engine: this.engine,
+        failed: (error) => leader.failed(error),
+      });
+    if (options.logs === 'capture') this.engine.observe(this.lastLines);
+    this.disconnect = connector.connect({
+      role: 'controller',
+      pool: options.name,
+      name: this.id,
+      connected: (broker) => leader.connected(broker),
+      reconnected: () => this.registry?.reconnected(),
+      failed: (error) => {
+        leader.failed(error);
+        this.terminate();
+      },
+    });
+  }
+
+  /** Begins to look for hosts. */
+  invite(broker: Broker, run?: StoredRun, isLeading: () => boolean = () => true): HostRegistry {
+    const { name: pool, ackWait, hostTimeout, grace, stopTimeout, logs } = this.options;
+    // Fractions could add up to just below the limit, which would cost one more heartbeat.
+    const heartbeatMs = Math.ceil(Math.min(ackWait, hostTimeout, 3_000) / HEARTBEATS);
+    this.gate?.permits.replica.log.connect(broker);
+    this.registry = new HostRegistry({
+      broker,
+      clock: this.connector.clock,
+      pool,
+      terms: { controller: this.id, heartbeatMs, ackWait, grace, stopTimeout, wantsLogs: logs === 'capture', run },
+      hostTimeout,
+      canJudge: () => broker.isConnected && isLeading(),
+      receive: (...message) => this.receive(...message),
+      printed: (message) => this.printed(message),
+      changed: (host) => {
+        // By the first sign of life all hosts have answered. If none fits, the options are wrong.
+        if (this.misfit && !this.solverKind) this.engine.offered(this.misfit.offer);
+        this.slots.placement.changed(host);
+        this.slots.placement.rebalance();
+        this.engine.changed();
+      },
+      failed: (host, failure) => this.hostFailed(host, failure),
+      doubted: (host) => this.slots.withhold(host),
+      trusted: (host) => this.slots.restore(host),
+      ended: (host, reason) => this.ended(host, reason),
+    });
+    return this.registry;
+  }
+
+  /** Says goodbye to the hosts. */
+  part(parting: Parting, done: () => void): void {
+    this.isParting = true;
+    if (!this.registry) return done();
+    this.registry.part(parting, () => {
+      this.haveTasksEnded = parting.how !== 'kept' && !this.isInHaste;
+      done();
+    });
+    if (this.isInHaste) this.registry.abandon();
+  }
+
+  /** Closes the connection, which lets the pool end. */
+  close(): void {
+    if (this.isClosing) return;
+    this.isClosing = true;
+    const disconnect = (): void =>
+      this.disconnect(() => {
+        this.isClosed = true;
+        this.connection?.leave();
+        this.engine.changed();
+      });
+    if (this.gate)
+      this.gate.permits.close(!this.haveTasksEnded, this.isInHaste ? 0 : this.options.stopTimeout, disconnect);
+    else disconnect();
+  }
+
+  get size(): number {
+    const workers = [...(this.registry?.hosts.values() ?? [])].flatMap(({ details }) => details.workers);
+    return workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
+  }
+
+  describe(status: PoolStatus): PoolStatus {
+    const hosts = [...this.shown].map(({ number: id, name, state, tasks, busyMs, details: host }) => ({
+      id,
+      name,
+      state,
+      tasks,
+      busyMs,
+      host,
+    }));
+    const { workers, utilization } = this.meter.read({ ...status, workers: hosts }, this.connector.clock.now());
+    const { lostWorkers, leader } = this;
+    return withText({ ...status, workers, utilization, lostWorkers, ...leader.journal?.describe(status) });
+  }
+
+  send(slot: WorkerId, frame: DownFrame): void {
+    if (frame.type === 'tasks') this.gate?.checkKey(slot, frame.first);
+    this.slots.send(slot, frame);
+  }
+
+  revokeUnstarted(slot: WorkerId, count: number): undefined {
+    this.slots.send(slot, { type: 'return', count });
+  }
+
+  broadcast(message: unknown): void {
+    const index = this.broadcasts.length;
+    // Throws now, and not when a host joins.
+    checkMessageSize(encode({ type: 'broadcast', message, index }).length);
+    this.broadcasts.push(message);
+    for (const { channel } of this.shown) channel.send({ type: 'broadcast', message, index });
+  }
+
+  profile(): never {
+    throw new RearguardError(
+      'workers on other machines cannot be profiled from here: start their host with --cpu-prof',
+    );
+  }
+
+  stop(abort?: unknown): void {
+    if (this.isStopping) return;
+    this.isStopping = true;
+    this.connection = this.engine.stages.membership.addConnection();
+    if (this.isClosed) this.connection.leave();
+    if (abort || !this.registry || this.broadcasts.length === 0) return this.leader.stopped();
+    // No answer shows that the last broadcasts have arrived.
+    this.registry.whenDelivered(
+      this.options.stopTimeout,
+      () => this.isInHaste,
+      () => this.leader.stopped(),
+    );
+  }
+
+  terminate(): void {
+    this.isInHaste = true;
+    if (this.isParting) this.registry?.abandon();
+  }
+
+  private receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void {
+    const { slots } = this;
+    switch (message.type) {
+      case 'joined':
+        return this.joined(host, message);
+      case 'log':
+        return this.printed(message);
+      case 'leaving':
+        host.phase = 'leaving';
+        return slots.retire(host);
+      case 'left':
+        return this.registry?.end(host, undefined);
+      case 'lost':
+        if (this.lastLost !== `${host.number} ${message.worker}`) this.lostWorkers++;
+        this.lastLost = `${host.number} ${message.worker}`;
+        slots.lost(host, message);
+        break;
+      default:
+        this.limitResults?.(message, bytes);
+        slots.answered(host, this.leader.journal?.answered(message, bytes, position) ?? message);
+    }
+    host.report();
+    slots.placement.rebalance();
+  }
+
+  private printed({ line, attempt }: LogMessage): void {
+    this.lastLines.add(line, attempt);
+    this.engine.logs$.next(line);
+  }
+
+  private joined(host: RemoteHost, { name, details, offer, inherited }: Joined): void {
+    const { engine, leader } = this;
+    for (const other of this.shown) if (other.phase === 'lost' && other.name === name) this.hide(other);
+    Object.assign(host, { name, details });
+    this.shown.add(host);
+    for (const [index, message] of this.broadcasts.entries()) host.channel.send({ type: 'broadcast', message, index });
+    host.member = engine.stages.membership.addHost(name);
+    host.report();
+    const fits = this.accept(name, offer);
+    const admitted = (): void => {
+      if (fits && host.phase === 'serving') this.slots.add(host, details.slots);
+    };
+    if (leader.journal) leader.journal.admit(host.hostId, inherited, admitted);
+    else admitted();
+  }
+
+  /** Learns the solvers of a host. Returns false if it has another kind of worker file than the pool. */
+  private accept(name: string, offer: SolverOffer | undefined): boolean {
+    const kind = offer === 'batch' ? 'exposeBatchSolver' : offer ? 'exposeSolvers' : 'exposeSolver';
+    const fits = (offer === 'batch') === (this.options.window !== undefined) && kind === (this.solverKind ?? kind);
+    if (fits) {
+      this.solverKind = kind;
+      this.engine.offered(offer);
+    } else {
+      this.misfit = { offer };
+      const why = this.solverKind
+        ? `but that of the first host called ${this.solverKind}. To change this, start the pool again`
+        : 'which does not fit the option window';
+      this.engine.stages.warn(
+        `host ${name} gets no tasks of the pool ${this.options.name}: its worker file calls ${kind}, ${why}`,
+      );
+    }
+    return fits;
+  }
+
+  private hostFailed(host: RemoteHost, { reason, isByBroadcast }: HostFailure): void {
+    const message = `host ${host.name || host.hostId} of the pool ${this.options.name} has failed: ${reason}`;
+    host.hasFailed = true;
+    const isLast = [...this.shown].every(({ phase, hasFailed }) => hasFailed || phase !== 'serving');
+    // Each host that starts would get the same broadcasts.
+    if (isLast && isByBroadcast) this.leader.failed(new SpawnError(message));
+    else this.engine.stages.warn(message);
+  }
+
+  private ended(host: RemoteHost, reason: string | undefined): void {
+    host.phase = reason === undefined ? 'stopped' : 'lost';
+    host.details = { ...host.details, held: 0, oldestMs: 0 };
+    if (reason !== undefined) this.lostWorkers++;
+    this.slots.hostGone(host, reason);
+    host.report();
+    if (!this.isParting) {
+      this.leader.journal?.hostGone(host.hostId);
+      const lost = [...this.shown].filter(({ phase }) => phase === 'lost');
+      for (const each of reason === undefined ? [host] : lost.slice(0, -SHOWN_LOST)) this.hide(each);
+    }
+    this.engine.changed();
+  }
+
+  private hide(host: RemoteHost): void {
+    this.shown.delete(host);
+    host.member?.leave();
+  }
+}
+
+/** Opens a pool on the hosts that stores nothing on the server. */
+export function openRemotePool(options: CheckedController, connector: Connector): PoolEngine {
+  const crew: RemoteCrew = new RemoteCrew(options, connector, {
+    connected: (broker) => crew.invite(broker),
+    stopped: () => crew.part({ how: 'over' }, () => crew.close()),
+    failed(error) {
+      crew.engine.failAll(error);
+      crew.engine.terminate(error, true, () => undefined);
+    },
+  });
+  return crew.engine;
+}

@@ -1,0 +1,268 @@
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import { decodeError } from '../../../base/wire/decode-error.js';
+import type { DownFrame, TasksFrame } from '../../../base/wire/worker-frames.js';
+import type { Loss } from '../../../crew/link/link.js';
+import type { Dispatcher } from '../../../dispatch/dispatcher.js';
+import { serves } from '../../../dispatch/plan/model/lanes.js';
+import { taskOf } from '../../../dispatch/plan/model/leases.js';
+import type { PoolEngine } from '../../../pool/pool-engine.js';
+import type { Answer, SlotLost } from '../protocol/messages.js';
+import { batchMessage, LOST_WITH_HOST } from './batch-message.js';
+import type { JournalPort } from './journal-port.js';
+import type { RemoteHost } from './remote-host.js';
+import { SlotPlacement } from './slot-placement.js';
+import { TransitMeter } from './transit-meter.js';
+
+/** So many hosts may be lost before a task that is next on them has begun. Then it is to blame: they cannot receive it. */
+const MAX_FAILED_DELIVERIES = 3;
+
+/** Shows each slot of a host to the dispatcher as a worker that runs one task at a time. */
+export class RemoteSlots {
+  readonly placement: SlotPlacement = new SlotPlacement({
+    fits: (slot, host) => this.fits(slot, host),
+    relabel: (slot, host) => this.relabel(slot, host),
+  });
+  private readonly transit = new TransitMeter();
+  private readonly engine: PoolEngine;
+  private readonly dispatcher: Dispatcher;
+  private readonly journal: JournalPort | undefined;
+  private readonly now: () => number;
+  /** Number of unanswered tasks of each slot. */
+  private readonly inHand = new Map<WorkerId, number>();
+  /** Slots whose task is to have the host for itself, and has not begun. */
+  private readonly awaitingHost = new Set<WorkerId>();
+  private readonly failedDeliveries = new WeakMap<Task, number>();
+  /** The host whose message is being handled. */
+  private speaker: string | undefined;
+
+  constructor(engine: PoolEngine, journal: JournalPort | undefined, now: () => number) {
+    this.engine = engine;
+    this.dispatcher = engine.stages.dispatcher;
+    this.journal = journal;
+    this.now = now;
+    const sign = (_: Task, last: FailedAttempt): void => this.sign(last);
+    engine.observe({ failed: sign, retried: sign });
+    engine.stages.observers.hostOf = (slot) => this.placement.hostOf(slot)?.name;
+  }
+
+  add(host: RemoteHost, count: number): void {
+    const { dispatcher, placement } = this;
+    dispatcher.together(() => {
+      this.resize(count);
+      for (let made = 0; made < count; made++) {
+        const worker = placement.add(host);
+        this.engine.stages.observers.workerReady(worker);
+        dispatcher.apply({ type: 'worker-ready', worker, labels: host.details.labels });
+      }
+    });
+  }
+
+  /** Gives a silent host no more tasks. If several die together, a task would lose an attempt with each. */
+  withhold(host: RemoteHost): void {
+    const idle = [...host.idle];
+    if (idle.length === 0 || host.phase !== 'serving') return;
+    host.withheld += idle.length;
+    for (const slot of idle) host.channel.send({ type: 'forget', slot });
+    this.remove(host, idle, undefined, () => undefined);
+  }
+
+  restore(host: RemoteHost): void {
+    const { withheld } = host;
+    host.withheld = 0;
+    if (host.phase === 'serving') this.add(host, withheld);
+  }
+
+  retire(host: RemoteHost): void {
+    this.placement.changed(host);
+    this.dispatcher.together(() => {
+      for (const worker of host.slots) this.dispatcher.apply({ type: 'worker-retiring', worker });
+    });
+  }
+
+  /** Throws, and sends nothing, if a task cannot travel. */
+  send(slot: WorkerId, frame: DownFrame): void {
+    if (frame.type === 'tasks') return this.sendTasks(slot, frame);
+    const channel = this.placement.hostOf(slot)?.channel;
+    const { workers, totals, stopTimeout } = this.dispatcher.state;
+    if (frame.type === 'credit' || frame.type === 'return') channel?.send({ ...frame, slot });
+    if (frame.type !== 'abort' || (this.journal?.keepsTasks() && totals.unsettled === 0)) return;
+    const graceMs = workers.get(slot)?.abandoned.get(frame.leases[0] as LeaseId)?.graceMs ?? stopTimeout;
+    try {
+      channel?.send({ ...frame, slot, graceMs });
+    } catch {
+      channel?.send({ ...frame, slot, graceMs, reason: [{ kind: 'value', value: 'the task was cancelled' }] });
+    }
+  }
+
+  answered(host: RemoteHost, answer: Answer): void {
+    const { slot } = answer;
+    // The answer to a request for tasks may come after an idle slot has moved to another host.
+    if (!this.placement.hostOf(slot)) return;
+    this.speaker = host.name;
+    if (answer.type === 'timed-out') this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now());
+    else if (answer.type === 'begun') this.awaitingHost.delete(slot);
+    else if (answer.type === 'frame') {
+      const { frame } = answer;
+      if (frame.type === 'returned') {
+        // More may wait there, for which yet another host has room.
+        host.mayYield ||= frame.leases.length > 0;
+        this.count(slot, -frame.leases.length);
+      } else if (frame.type === 'outcomes') {
+        this.count(slot, -frame.values.length);
+        host.tasks += frame.values.length;
+        host.busyMs += frame.ranMs;
+        this.measureTransit(host, slot, frame.leases as LeaseId, answer.heldMs);
+      }
+      this.engine.workers.frame(slot, frame);
+    }
+    this.speaker = undefined;
+  }
+
+  /** Replaces a slot whose worker is gone. */
+  lost(host: RemoteHost, { slot, loss, running }: SlotLost): void {
+    host.channel.send({ type: 'forget', slot });
+    if (this.placement.hostOf(slot) !== host) return;
+    const held = this.held(slot);
+    // The host has aborted them, and they may have begun.
+    const isSpent = loss.forced && !running && held.some(([, task]) => this.maxAttempts(task) === 1);
+    const told = { ...loss, cause: loss.cause && decodeError(loss.cause), forced: loss.forced && !isSpent };
+    this.remove(host, [slot], told, () => (isSpent ? held.map(([lease]) => lease) : running));
+    if (host.phase === 'serving') this.add(host, 1);
+  }
+
+  /** Removes the slots of a host that was lost for this reason, or has left in order. */
+  hostGone(host: RemoteHost, reason: string | undefined): void {
+    const loss = {
+      reason: `${LOST_WITH_HOST}${reason}`,
+      exitCode: undefined,
+      cause: undefined,
+      atStart: false,
+      forced: false,
+    };
+    if (reason !== undefined) this.countFailedDelivery(host);
+    this.remove(host, host.slots, reason === undefined ? undefined : loss, (slot) =>
+      host.innocent.includes(slot) ? [] : this.blame(slot),
+    );
+  }
+
+  /** A host that had begun nothing may have died of the first task that was sent to it, for example for lack of memory. */
+  private countFailedDelivery(host: RemoteHost): void {
+    const suspects = [...host.busy].filter((slot) => !host.innocent.includes(slot));
+    const [slot] = suspects;
+    if (slot === undefined || !suspects.every((each) => this.awaitingHost.has(each))) return;
+    for (const [, task] of this.held(slot)) {
+      const count = (this.failedDeliveries.get(task) ?? 0) + 1;
+      this.failedDeliveries.set(task, count);
+      if (count >= MAX_FAILED_DELIVERIES) this.awaitingHost.delete(slot);
+    }
+  }
+
+  /**
+   * Charges a lost host to every task of a slot, because any may have begun. Returns those that become suspects, and so
+   * run alone: a batch of tiny tasks does so only for its last attempt.
+   */
+  private blame(slot: WorkerId): LeaseId[] {
+    if (this.awaitingHost.has(slot)) return [];
+    const held = this.held(slot);
+    const isBatch = held.length > 1 && !this.dispatcher.state.windows;
+    return held.flatMap(([lease, task]) => {
+      if (!isBatch || task.several || task.losses + 2 >= this.maxAttempts(task)) return lease;
+      task.losses++;
+      task.attempts++;
+      return [];
+    });
+  }
+
+  private remove(
+    host: RemoteHost,
+    slots: readonly WorkerId[],
+    loss: Loss | undefined,
+    running: (slot: WorkerId) => readonly LeaseId[] | undefined,
+  ): void {
+    const { dispatcher, observers } = this.engine.stages;
+    const held = slots.flatMap((slot) => this.held(slot));
+    this.speaker = host.name;
+    dispatcher.together(() => {
+      this.resize(-slots.length);
+      for (const worker of slots) {
+        this.placement.remove(worker);
+        this.inHand.delete(worker);
+        if (loss) {
+          observers.workerLost(worker, loss);
+          const onHost = { ...loss, host: host.name };
+          dispatcher.apply({ type: 'worker-lost', worker, loss: onHost, running: running(worker), at: this.now() });
+        } else dispatcher.apply({ type: 'worker-gone', worker });
+        this.awaitingHost.delete(worker);
+        observers.workerLeft(worker);
+      }
+    });
+    for (const [, { history }] of held) this.sign(history?.at(-1));
+    this.speaker = undefined;
+  }
+
+  private sendTasks(slot: WorkerId, frame: TasksFrame): void {
+    const { state } = this.dispatcher;
+    const ledger = state.workers.get(slot);
+    const host = this.placement.choose(slot);
+    if (!ledger || !host) return;
+    const from = frame.first - ledger.firstOpenLease;
+    const tasks = ledger.openLeases.slice(from, from + frame.values.length) as Task[];
+    const entries = this.journal?.leasing(tasks);
+    if (entries?.waitMs) {
+      const leases = tasks.map((_, at) => frame.first + at);
+      return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries.waitMs });
+    }
+    const message = batchMessage(state, slot, frame, tasks, entries);
+    host.channel.send(message);
+    if (message.alone === 'host') this.awaitingHost.add(slot);
+    else this.awaitingHost.delete(slot);
+    this.count(slot, tasks.length);
+    host.report();
+  }
+
+  private measureTransit(host: RemoteHost, slot: WorkerId, lease: LeaseId, heldMs: number | undefined): void {
+    const task = taskOf(this.dispatcher.state.workers.get(slot), lease);
+    if (!task || heldMs === undefined) return;
+    const ms = this.transit.measured(host, this.now() - task.leasedAt - heldMs);
+    if (ms !== undefined) this.dispatcher.apply({ type: 'transit-measured', ms });
+  }
+
+  private fits(slot: WorkerId, { details }: RemoteHost): boolean {
+    const { feeds } = this.dispatcher.state;
+    return this.held(slot).every(([, { feed }]) => serves(details, feeds.get(feed)?.lane));
+  }
+
+  private relabel(slot: WorkerId, { details: { labels } }: RemoteHost): void {
+    Object.assign(this.dispatcher.state.workers.get(slot) ?? {}, { labels });
+    // Has the plan look again: a task may wait for one of these labels.
+    this.resize(0);
+  }
+
+  private count(slot: WorkerId, change: number): void {
+    const count = (this.inHand.get(slot) ?? 0) + change;
+    this.inHand.set(slot, count);
+    this.placement.setBusy(slot, count > 0);
+  }
+
+  private resize(slots: number): void {
+    this.dispatcher.apply({ type: 'resized', by: slots * (this.engine.stages.windows?.options.size ?? 1) });
+  }
+
+  private held(slot: WorkerId): (readonly [LeaseId, Task])[] {
+    const ledger = this.dispatcher.state.workers.get(slot);
+    if (!ledger) return [];
+    return ledger.openLeases.flatMap((_, at) => {
+      const task = taskOf(ledger, ledger.firstOpenLease + at);
+      return task ? [[ledger.firstOpenLease + at, task] as const] : [];
+    });
+  }
+
+  private maxAttempts({ feed }: Task): number {
+    return this.dispatcher.state.feeds.get(feed)?.maxAttempts ?? 1;
+  }
+
+  private sign(attempt: FailedAttempt | undefined): void {
+    if (attempt && this.speaker !== undefined) Object.assign(attempt, { host: attempt.host ?? this.speaker });
+  }
+}

@@ -1,0 +1,27 @@
+import type { Dispatcher } from '../../../dispatch/dispatcher.js';
+import type { PlanState } from '../../../dispatch/plan/model/plan-state.js';
+import type { RunStore } from './run-store.js';
+import type { StateRecord } from './state-record.js';
+
+/**
+ * Hands out nothing until the attempts of the controller before no longer count against `rate` and `perKey.rate`. It may
+ * have used them up after its last record, until the end of its lease. Stored results are delivered meanwhile.
+ */
+export function waitOutRates(
+  { options, connector, timers }: RunStore,
+  dispatcher: Dispatcher,
+  previous: StateRecord,
+): void {
+  const now = connector.timeOfDay();
+  const { writtenAt = now, leaseMs } = previous;
+  const periodMs = Math.max(options.rate?.perMs ?? 0, options.perKey?.rate?.perMs ?? 0);
+  const waitMs = periodMs - Math.max(0, now - writtenAt - leaseMs);
+  if (waitMs <= 0) return;
+  const state: PlanState = dispatcher.state;
+  const { gate } = state;
+  state.gate = { allowance: () => 0, parks: () => false };
+  timers.after(waitMs, () => {
+    state.gate = gate;
+    dispatcher.apply({ type: 'woken' });
+  });
+}

@@ -1,0 +1,166 @@
+import { type SchedulerLike, Subject } from 'rxjs';
+import { createSpinWait, warn } from '#platform';
+import type { LogLine } from '../../../base/contract/log-line.js';
+import type { MemberState } from '../../../base/contract/quorum.js';
+import type { SolverOffer } from '../../../base/contract/solver.js';
+import type { WorkerId } from '../../../base/contract/task.js';
+import { SpawnError, TeardownError } from '../../../base/errors/error-classes.js';
+import { decodeError } from '../../../base/wire/decode-error.js';
+import { elapsedMs, type RunningLease } from '../../../base/wire/shared-lease-state.js';
+import type { UpFrame } from '../../../base/wire/worker-frames.js';
+import type { Crew, CrewEvents } from '../../../crew/crew.js';
+import type { Loss } from '../../../crew/link/link.js';
+import { windowLinks } from '../../../crew/link/window-link.js';
+import { forcedLoss } from '../../../crew/restart-policy.js';
+import { ObserverHub } from '../../../dispatch/observer-hub.js';
+import type { PrintedBy } from '../../../platform/platform-types.js';
+import { clockOf, openLinks } from '../../../pool/open-workers.js';
+import { createCrew } from '../../../pool/topology.js';
+import { describeLoss, noWorkersError, replacementWarning } from '../../../pool/worker-events.js';
+import { PoolMembership } from '../../../quorum/pool-members.js';
+import type { CheckedHost } from '../options/check-nats-options.js';
+import { newHostWorker } from './host-model.js';
+import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';
+import { TaskRelay } from './task-relay.js';
+
+export interface HostCrewEvents {
+  /** The first worker is ready. */
+  ready(): void;
+  printed(line: LogLine, by: PrintedBy): void;
+  changed(): void;
+  failed(error: unknown): void;
+}
+
+/** The workers of a host, and what they have done. */
+export class HostCrew implements CrewEvents {
+  readonly crew: Crew;
+  readonly relay: TaskRelay;
+  /** Only for threads. The link to a process waits for single tasks by itself. */
+  readonly handoff: LowLatencyHandoff | undefined;
+  readonly clock: SchedulerLike;
+  readonly membership: PoolMembership = new PoolMembership();
+  readonly logs$: Subject<LogLine> = new Subject();
+  readonly counts = { done: 0, failed: 0, redelivered: 0, busyMs: 0, lostWorkers: 0 };
+  isReady = false;
+  offer: SolverOffer | undefined;
+  private readonly options: CheckedHost;
+  private readonly events: HostCrewEvents;
+  private readonly observers: ObserverHub;
+  private hasWarned = false;
+
+  constructor(options: CheckedHost, events: HostCrewEvents) {
+    this.options = options;
+    this.events = events;
+    const config = { ...options, name: `rearguard ${options.name}` };
+    const clock = clockOf(options.worker);
+    const open = openLinks(options.worker, config);
+    const hasWindows = (): boolean => this.offer === 'batch';
+    this.clock = clock;
+    this.observers = new ObserverHub(() => clock.now());
+    this.crew = createCrew(config, windowLinks(open, hasWindows), clock, this);
+    const spinWait = options.worker.kind !== 'inline' && options.isolation !== 'process' && createSpinWait(SPIN_MS);
+    this.handoff = spinWait ? new LowLatencyHandoff(this.crew, spinWait) : undefined;
+    this.relay = new TaskRelay({
+      ...options,
+      clock,
+      crew: this.crew,
+      logs: open.logs,
+      handoff: this.handoff,
+      hasWindows,
+    });
+    const next = (line: LogLine, by: PrintedBy): void => {
+      events.printed(line, by);
+      this.logs$.next(line);
+    };
+    open.logs?.connect({ next }, this.observers);
+    const heldKeys = (id: WorkerId) =>
+      this.relay.scheduler.workers.get(id)?.batches.filter(({ message }) => message.hasKeys).length;
+    open.lingering?.connect(events, this.crew, heldKeys);
+  }
+
+  /** Hands out what waits. Call this after each round of changes. */
+  update(): void {
+    const { scheduler } = this.relay;
+    scheduler.assign();
+    this.relay.preempt();
+    // One worker must start in any case: it says which solvers the host has.
+    this.crew.setWantedWorkers(this.isReady ? Math.ceil(scheduler.active.size / this.options.concurrency) : 1);
+    this.events.changed();
+  }
+
+  joined(id: WorkerId): void {
+    this.membership.workerJoined(id);
+  }
+
+  startCancelled(id: WorkerId): void {
+    this.membership.removeWorker(id);
+    this.events.changed();
+  }
+
+  state(id: WorkerId, state: MemberState): void {
+    this.membership.workerIs(id, state);
+  }
+
+  offered(offer: SolverOffer | undefined): void {
+    if (this.isReady) return;
+    this.isReady = true;
+    this.offer = offer;
+    this.events.ready();
+  }
+
+  frame(id: WorkerId, frame: UpFrame): void {
+    const { relay, counts } = this;
+    const worker = relay.scheduler.workers.get(id);
+    if (frame.type === 'ready') relay.scheduler.workers.set(id, newHostWorker(id, this.options.recycle.afterTasks));
+    else if (frame.type === 'stopped' && frame.error)
+      this.events.failed(new TeardownError(`worker ${id} failed in teardown`, { cause: decodeError(frame.error) }));
+    else if (frame.type === 'outcomes') {
+      this.membership.workerAnswered(id, frame.values.length, frame.ranMs);
+      counts.done += frame.values.length;
+      counts.failed += frame.failed?.length ?? 0;
+      counts.busyMs += frame.ranMs;
+    }
+    if (worker) relay.receive(worker, frame);
+    this.update();
+  }
+
+  lost(id: WorkerId, loss: Loss, running: readonly RunningLease[] | undefined): void {
+    const { reason, cause } = loss;
+    const worker = this.relay.scheduler.workers.get(id);
+    const { counts } = this;
+    counts.lostWorkers++;
+    for (const lease of running ?? []) {
+      counts.done++;
+      counts.failed++;
+      counts.busyMs += elapsedMs(lease, this.clock.now());
+    }
+    this.observers.workerLost(id, loss);
+    if (worker) this.relay.workerLost(worker, loss, running);
+    if (loss.isPermanent) this.events.failed(new SpawnError(reason, { cause }));
+    else if (this.crew.isStopping)
+      this.events.failed(new TeardownError(`worker ${id} ${reason} before it had stopped`, { cause }));
+  }
+
+  replacementFailed(id: WorkerId, of: WorkerId | undefined, loss: Loss): void {
+    if (!this.hasWarned) warn(replacementWarning(id, of, loss));
+    this.hasWarned = true;
+  }
+
+  retiring(id: WorkerId): void {
+    const worker = this.relay.scheduler.workers.get(id);
+    if (worker) worker.isRetiring = true;
+  }
+
+  workerExited(id: WorkerId, replaced: boolean): void {
+    const worker = this.relay.scheduler.workers.get(id);
+    this.observers.workerLeft(id);
+    if (worker) this.relay.workerLost(worker, forcedLoss('was stopped'), []);
+    if (replaced) this.membership.removeWorker(id);
+    this.update();
+  }
+
+  noWorkersLeft(loss: Loss): void {
+    // Controllers and the command show only the message.
+    this.events.failed(noWorkersError({ ...loss, reason: describeLoss(loss) }));
+  }
+}

@@ -1,0 +1,48 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { Observable } from 'rxjs';
+import type { LogLine } from '../../../base/contract/log-line.js';
+import type { HostDetails } from '../../../base/contract/pool-status.js';
+import type { Quorum } from '../../../base/contract/quorum.js';
+
+/** Phase of a host: `connecting` (also until its first worker is ready), then `waiting` (for a controller) and `serving` in turns, then `leaving` (takes nothing new), and `stopped` or `failed`. */
+export type HostPhase = 'connecting' | 'waiting' | 'serving' | 'leaving' | 'stopped' | 'failed';
+
+/** State and counters of a host at one moment. */
+export interface HostStatus extends HostDetails {
+  readonly phase: HostPhase;
+  /** Name of the host in the status of its controllers. */
+  readonly host: string;
+  /** Number of controllers that it serves now. */
+  readonly controllers: number;
+  /** Attempts that its workers have ended, or that were lost with a worker. */
+  readonly done: number;
+  /** Number of these attempts that failed. */
+  readonly failed: number;
+  /** Tasks that came to it after an earlier attempt, here or elsewhere, had failed or was lost. */
+  readonly redelivered: number;
+  /** Milliseconds that its workers have spent running tasks. */
+  readonly busyMs: number;
+  /** Workers that exited unexpectedly or had to be terminated by force. */
+  readonly lostWorkers: number;
+}
+
+/** A crew on this machine that serves the controllers of a pool. Created by `serveWorkers`. */
+export interface WorkerHost extends AsyncDisposable {
+  /** Name of the host in the status of its controllers. */
+  readonly host: string;
+  /** Emits the latest status on subscription, then updates while it changes: at most ten per second, and changes of phase at once. Never completes. */
+  readonly status$: Observable<HostStatus>;
+  /** Emits the states of its own workers, like `Pool.quorum$`. Never completes. */
+  readonly quorum$: Observable<Quorum>;
+  /** Emits each line that its workers print, with the option `logs: 'capture'`, like `Pool.logs$`. Completes when the workers have ended. */
+  readonly logs$: Observable<LogLine>;
+  /**
+   * Resolves when the host has left, because `close` or `terminate` was called, or the run that its option `run` names is over. Every thread has ended then, and the connection is closed if it was opened here.
+   * Rejects with `ConnectionError`, `RunDeletedError`, `SpawnError` or `TeardownError`.
+   */
+  readonly closed: Promise<void>;
+  /** Leaves in order: takes no new tasks, gives back those that have not started, finishes the others and stores their results, and lets the workers tear down. Returns the same promise as `closed`. */
+  close(): Promise<void>;
+  /** Leaves at once: gives back all tasks, to be run on other hosts. Workers have `stopTimeout` to give up their tasks and tear down. Returns the same promise as `closed`. */
+  terminate(reason?: unknown): Promise<void>;
+}

@@ -1,0 +1,37 @@
+import type { LinkFault } from '../../base/contract/link-fault.js';
+import {
+  type Checked,
+  milliseconds,
+  need,
+  nested,
+  or,
+  type Rule,
+  refusal,
+  whole,
+} from '../../platform/option-rules.js';
+
+const oneOf = <V extends string>(...values: V[]): Rule<V> =>
+  need(values.map((value) => `"${value}"`).join(' or '), (given) => values.includes(given));
+
+const fields = nested<Checked<LinkFault, 'ms' | 'worker'>>({
+  frame: whole(1),
+  direction: oneOf('to-worker', 'from-worker'),
+  do: oneOf('lose', 'delay', 'duplicate', 'crash'),
+  ms: or(milliseconds),
+  worker: or(whole(1)),
+});
+
+const fault: Rule<LinkFault> = (given, option) => {
+  const read = fields(given, option);
+  if (read.do === 'delay' && read.ms === undefined)
+    throw refusal(`${option}.ms`, read.ms, 'a number of milliseconds with do: "delay"');
+  if (read.do !== 'delay' && read.ms !== undefined)
+    throw refusal(`${option}.ms`, read.ms, `left out with do: "${read.do}"`);
+  return read;
+};
+
+const list: Rule<readonly unknown[]> = need('an array of faults', Array.isArray);
+
+/** Checks the `faults` option of an inline worker. */
+export const linkFaults: Rule<readonly LinkFault[]> = (given, option) =>
+  list(given, option).map((each, at) => fault(each, `${option}[${at}]`));

@@ -1,0 +1,85 @@
+import type { BatchSolverModule, SolveBatch } from '../../base/contract/batch-solver.js';
+import type { LinkFault } from '../../base/contract/link-fault.js';
+import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
+import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
+import { checkHooks } from '../../crew/check-worker.js';
+import { inlineLinks } from '../../crew/link/inline/inline-link.js';
+import { callable, checkAll, or } from '../../platform/option-rules.js';
+import { selectSolver } from '../../worker/select-solver.js';
+import { windowSolver } from '../../worker/window-solver.js';
+import { linkFaults } from './check-link-faults.js';
+
+/** Options of `inlineWorker`. */
+export interface InlineWorkerOptions {
+  /** Faults to inject into the messages between the pool and its workers. Default: none. */
+  readonly faults?: readonly LinkFault[] | undefined;
+}
+
+/**
+ * Makes a worker that runs on the current thread, for tests. Give it to `workerPool` or `openPool` in place of a URL.
+ *
+ * Tasks and results are cloned and travel in the same messages as with a thread, so a value that cannot be cloned fails
+ * here as well. A solver that blocks also blocks the test. A function with parameters would work in the same way, but
+ * the pool warns about it, because you may have expected a thread.
+ *
+ * With `faults`, messages between the pool and its workers are lost, delayed or duplicated, or a worker is lost, in the
+ * same way in every run. The solvers of a lost worker cannot be stopped as a thread can. What they wait for continues,
+ * but no solver is called any more, and their results are ignored.
+ *
+ * @param solve - solves one task.
+ * @param hooks - `setup`, `onBroadcast` and `teardown`, as in `exposeSolver`.
+ * @param options - faults to inject.
+ * @returns the worker, to be given as the `worker` of a pool.
+ * @throws OptionError: a hook or an option is unknown or invalid, such as a fault of an unknown kind.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/testing.ts}
+ */
+export function inlineWorker<T, R>(
+  solve: Solve<T, R>,
+  hooks?: SolverHooks,
+  options?: InlineWorkerOptions,
+): SolverModule<T, R>;
+/**
+ * As above, for named solvers; see `exposeSolvers`.
+ *
+ * @typeParam S - the solvers by their names.
+ * @throws TypeError: there is no solver, one is not a function, or a name cannot be used.
+ */
+export function inlineWorker<S extends Solvers>(
+  solvers: S,
+  hooks?: SolverHooks,
+  options?: InlineWorkerOptions,
+): SolversModule<S>;
+export function inlineWorker(
+  solve: Solve<unknown, unknown> | Solvers,
+  hooks: SolverHooks = {},
+  options?: InlineWorkerOptions,
+): unknown {
+  return runInline(typeof solve === 'object' ? selectSolver('inlineWorker', solve, hooks) : { solve, hooks }, options);
+}
+
+/**
+ * Like `inlineWorker`, for a batch solver; see `exposeBatchSolver`. The pool needs the option `window`, whose `withinMs`
+ * is virtual time inside `TestScheduler.run`.
+ *
+ * @param solveBatch - solves one window of tasks.
+ * @param hooks - `setup`, `onBroadcast` and `teardown`, as in `exposeSolver`.
+ * @param options - faults to inject. A window is one frame.
+ * @returns the worker, to be given as the `worker` of a pool.
+ * @throws OptionError: `solveBatch` is not a function, or a hook or an option is unknown or invalid.
+ */
+export function inlineBatchWorker<T, R>(
+  solveBatch: SolveBatch<T, R>,
+  hooks: SolverHooks = {},
+  options?: InlineWorkerOptions,
+): BatchSolverModule<T, R> {
+  callable()(solveBatch, 'solveBatch');
+  return runInline(windowSolver(solveBatch, hooks), options);
+}
+
+function runInline<M extends { readonly hooks: SolverHooks }>(module: M, options: InlineWorkerOptions | undefined): M {
+  checkHooks(module.hooks, 'hooks');
+  const { faults } = checkAll(options, { faults: or(linkFaults) });
+  // Brings its own links, so that the pool does not have to load them first, as it must for a bare function.
+  return { ...module, links: inlineLinks, ...(faults && { faults }) };
+}

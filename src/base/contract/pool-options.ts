@@ -1,0 +1,593 @@
+import type { NextObserver } from 'rxjs';
+import type { WindowOptions } from './batch-solver.js';
+import type { Journal } from './journal.js';
+import type { DeadLetter, Outcome } from './outcome.js';
+import type { Scheduler } from './scheduler.js';
+import type { Overflow } from './source.js';
+import type { TransferList } from './transfer-list.js';
+import type { WorkerInput } from './worker-input.js';
+
+/**
+ * Limits of each worker, in MiB. Node only: Bun and Deno refuse them with an `OptionError`, and browsers ignore them. For
+ * worker processes they become flags of V8, which ends a process over its limit with `SIGABRT`.
+ */
+export interface ResourceLimits {
+  /**
+   * How much heap a worker may use, not counting garbage. A worker that uses more is lost: it ran out of memory. The
+   * pool itself checks this ten times a second, even during a synchronous task, so the worker can use more for a moment.
+   * Buffers are outside of the heap and do not count. Default: the limit of the process.
+   */
+  readonly maxOldGenerationSizeMb?: number | undefined;
+  /** Size of the part of the heap for new objects. */
+  readonly maxYoungGenerationSizeMb?: number | undefined;
+  /** Size of the memory for compiled code. */
+  readonly codeRangeSizeMb?: number | undefined;
+  /** Size of the stack, from 0.5. Default 4. */
+  readonly stackSizeMb?: number | undefined;
+}
+
+/**
+ * When a worker is replaced by a new one: as soon as it reaches one of the limits `afterTasks`, `afterMs`,
+ * `aboveHeapMb` and `aboveRssMb`.
+ *
+ * The replacement starts first. Once it is ready, the old worker gets no new tasks, finishes the tasks that it has,
+ * runs `teardown` and stops. The replacement gets its first task when the old worker has a free place. With
+ * `concurrency` 1, there are therefore never more running tasks than workers. Each worker has at most one replacement
+ * at a time.
+ *
+ * If the replacement cannot be started, the old worker keeps working, and the pool tries again after 1 s, 2 s, 4 s and
+ * so on, up to one minute. `PoolStatus.failedReplacements` counts these failures, and the first one in a pool emits a
+ * process warning. A worker that has reached `afterTasks` cannot keep working: it stops, and another worker is started
+ * afterwards.
+ */
+export interface Recycle {
+  /**
+   * Maximum number of tasks that a worker runs, a whole number from 1. Every attempt counts, whatever its outcome. With
+   * 1, every task gets a worker of its own, and the next worker starts while the task runs.
+   */
+  readonly afterTasks?: number | undefined;
+  /** Maximum age of a worker in milliseconds, above 0, counted from when it was ready. */
+  readonly afterMs?: number | undefined;
+  /**
+   * Maximum heap in use in MiB (2²⁰ bytes), above 0. Garbage that has not been collected yet counts. The heap is
+   * measured when the worker sends results, at most ten times per second. Node only.
+   */
+  readonly aboveHeapMb?: number | undefined;
+  /**
+   * Maximum memory of a worker process in MiB, above 0: its resident set size, with buffers and native memory. It is
+   * measured like `aboveHeapMb`. Only with `isolation: 'process'`, because all threads share the memory of one process.
+   */
+  readonly aboveRssMb?: number | undefined;
+  /**
+   * Whether the replacement starts while the old worker is still running, so that tasks do not have to wait. With
+   * `false`, the old worker stops first. Use this if `setup` needs something that `teardown` releases, such as a lock,
+   * a port or a file. Tasks wait in the meantime, and none is lost. Default true.
+   */
+  readonly overlap?: boolean | undefined;
+}
+
+/**
+ * Whether and how failed tasks are retried. Attempts that fail because their worker was lost are not counted here:
+ * `SolveOptions.maxAttempts` limits them.
+ *
+ * @typeParam T - task.
+ */
+export interface Retry<T> {
+  /**
+   * Maximum number of attempts that may end in an error or a timeout, a whole number from 1. With 1, a failed task is
+   * not retried.
+   */
+  readonly attempts: number;
+  /**
+   * Milliseconds to wait before the next attempt, from 0, or a function that returns them. The function receives the
+   * number of the failed attempt, from 1, and its error. A waiting task counts as unsettled but occupies no worker.
+   * Default 0.
+   */
+  readonly delay?: number | ((attempt: number, error: unknown) => number) | undefined;
+  /**
+   * Returns whether the task should be retried. `error` is what the solver threw, or a `TaskTimeoutError` after a
+   * timeout. Default: always retry.
+   */
+  readonly when?: ((error: unknown, task: T) => boolean) | undefined;
+}
+
+/** Limits how fast attempts are handed to workers: at most `limit` of them in any period of `perMs` milliseconds. */
+export interface Rate {
+  /** Maximum number of attempts per period, a whole number from 1. */
+  readonly limit: number;
+  /** Length of the period in milliseconds, above 0. */
+  readonly perMs: number;
+}
+
+/**
+ * Limits for each key, such as a tenant or a host. They count within one stream, or among the calls of one solver.
+ *
+ * **Backpressure** Tasks that wait for their key stay in the queue and count against `queueCapacity` or `maxQueue`. They
+ * occupy no worker.
+ *
+ * **Cancellation** A running task that is cancelled or times out counts until its worker has given it up.
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/tenants.ts}
+ */
+export interface PerKey {
+  /**
+   * Maximum number of tasks of one key at a time, a whole number from 1, or `Infinity`. A task counts from when it is
+   * handed to a worker until it has its outcome, also while it waits for a retry. Default 1.
+   */
+  readonly concurrency?: number | undefined;
+  /**
+   * Limits how fast attempts of one key are handed out, retries included. Works like `PoolOptions.rate`. A key is
+   * remembered for `perMs` after its last attempt began. Default: no limit.
+   */
+  readonly rate?: Rate | undefined;
+  /**
+   * Whether keys take turns, one task each (round-robin), so that a key with many tasks does not hold up the others. Only
+   * tasks in the queue take part: for a stream, `queueCapacity` says how many. Cannot be combined with `ordered`. Default
+   * false: tasks are handed out in the order in which they came.
+   */
+  readonly fair?: boolean | undefined;
+}
+
+/** Options of a pool. An option that is `undefined` has its default. */
+export interface PoolOptions<T = unknown> {
+  /**
+   * Number of workers, a whole number from 1, or a range `{ min, max }`.
+   *
+   * With a range, `min` workers (from 0) start at once. More are started, up to `max`, while there are more tasks than
+   * the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
+   *
+   * Default: the number of processors that the process may use (`os.availableParallelism()`), or the CPU limit of the
+   * container, rounded up, if that is lower. In browsers: `navigator.hardwareConcurrency`.
+   */
+  readonly size?: number | { readonly min: number; readonly max: number } | undefined;
+  /**
+   * Maximum number of workers that are started beyond `size`, a whole number from 0.
+   *
+   * A task with several results keeps its worker while it waits for its consumer, such as a paused download. If other
+   * tasks find no worker then, a spare one is started for each worker that is held, as in Java's `ForkJoinPool`. It runs
+   * `setup` like any other, and leaves within twice `idleTimeout` after the wait. If all workers are held and no more may
+   * be started, a process warning names the streams that hold them. Default 16.
+   */
+  readonly spareWorkers?: number | undefined;
+  /**
+   * Maximum number of tasks that one worker runs at the same time, a whole number from 1. Values above 1 help only
+   * solvers that wait for I/O. Default 1.
+   */
+  readonly concurrency?: number | undefined;
+  /**
+   * Number of tasks that are pulled ahead of the workers, a whole number from 1. At most
+   * `queueCapacity + size × concurrency` tasks of a scheduler are pulled and unsettled at any time. Default 1,024.
+   *
+   * ```marbles
+   * A task is taken when there is room for it
+   *
+   * scheduler  (ab)---c---d---e---f---|
+   * worker 1   a======b===c===d===e===f===----
+   * pool$      -------A---B---C---D---E---(F|)
+   * ```
+   */
+  readonly queueCapacity?: number | undefined;
+  /**
+   * Number of bytes that the tasks of one scheduler may take while they wait: a whole number from 1, or `Infinity`.
+   * `queueCapacity` applies as well. However large tasks are, each worker gets its own, and one more may wait.
+   * With `window`, this means whole windows.
+   *
+   * Sizes are estimated from samples, so this is no exact bound. Buffers and views count with their own bytes, texts with their
+   * length, and shared memory and blobs do not count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
+   *
+   * The default adapts. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
+   * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB, and so may
+   * those of an Observable that cannot be paused. `fromDemand` is limited only if you set this option.
+   */
+  readonly queueBytes?: number | undefined;
+  /**
+   * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds a few
+   * milliseconds of work, and apart from speed no program can tell that from tasks that travel alone. Default `'auto'`.
+   */
+  readonly batch?: 'auto' | number | undefined;
+  /**
+   * How tasks are collected for a worker file that calls `exposeBatchSolver`. Required for such a file and refused for
+   * any other: the pool fails with an `OptionError` when its first worker has started. A window may hold tasks of all
+   * streams and calls of the pool.
+   *
+   * **Backpressure** `concurrency` counts windows. In the limits of `queueCapacity` and `maxQueue`, `size × concurrency`
+   * becomes `(size × concurrency + 1) × window.size`. The default of `resultCapacity` is at least twice that. Tasks in a
+   * window that waits count as queued. `rate` and `recycle.afterTasks` still count tasks.
+   *
+   * Cannot be combined with `batch`, `transfer`, `transferTask`, `affinity` and `perKey.rate`.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/windows.ts}
+   */
+  readonly window?: WindowOptions<T> | undefined;
+  /**
+   * Limits how fast the pool hands attempts to workers, for example because the workers call a service with a rate
+   * limit. In any period of `perMs` milliseconds, at most `limit` attempts are handed out, retries included, across all
+   * streams and `run()` calls. An attempt is handed out only when a worker can start it at once. All other tasks wait
+   * in the queue. Default: no limit.
+   *
+   * ```marbles
+   * rate: no more than 2 in any 8
+   *
+   * scheduler  abcd(e|)
+   * worker 1   a=---------c=------e=----
+   * worker 2   -b=---------d=-----------
+   * pool$      --AB---------CD------(E|)
+   * ```
+   */
+  readonly rate?: Rate | undefined;
+  /**
+   * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
+   * is tried. Default 30,000.
+   */
+  readonly startTimeout?: number | undefined;
+  /**
+   * Milliseconds that a worker may take to abort its tasks and run `teardown` once it was told to stop, above 0. After
+   * that it is terminated. A stream that ends early waits as long for its scheduler and for the functions that take its outcomes. Default 5,000.
+   */
+  readonly stopTimeout?: number | undefined;
+  /**
+   * Milliseconds that a worker may go on with a native call after the pool has given it up, from 0. Ending a thread in
+   * the middle of such a call aborts the whole process with many native add-ons. So the pool replaces the worker at
+   * once, sends it nothing more, ignores what it says, and lets it end by itself. After this time it is terminated. `0`
+   * terminates it without waiting. Only for threads in Node. Default 30,000.
+   */
+  readonly lingerTimeout?: number | undefined;
+  /** Milliseconds that a worker above `size.min` may be idle, above 0. After that it stops. Default 10,000. */
+  readonly idleTimeout?: number | undefined;
+  /**
+   * Milliseconds that a solver may take to give up a task whose `timeout` has passed, from 0. After that its worker is
+   * terminated and replaced. Default 1,000.
+   */
+  readonly grace?: number | undefined;
+  /**
+   * Whether each worker is a thread or a process. A process costs more memory and a longer start, and everything that
+   * is sent to it is copied. In return, whatever happens in it cannot end your application: a crash of a native add-on,
+   * a full heap, `process.abort()`. It has its own `process`, so it may call `process.chdir()`. Worker processes end
+   * when the process of the pool ends, even if that is killed. Browsers ignore this. Default `thread`.
+   */
+  readonly isolation?: 'thread' | 'process' | undefined;
+  /** When workers are replaced by new ones, for solvers that leak memory. Default: never. */
+  readonly recycle?: Recycle | undefined;
+  /** Memory limits of each worker thread. Node only. Default: those of the process. */
+  readonly resourceLimits?: ResourceLimits | undefined;
+  /** Environment variables of the workers. Node only. Default: a copy of `process.env`. */
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  /**
+   * Node command-line options of the workers, such as `['--import', new URL('./register.mjs', import.meta.url).href]`.
+   * Node only: Bun and Deno refuse them with an `OptionError`. Default: the options of the process. If the process has
+   * the flag `--permission`, they must repeat it, with all its `--allow-…` flags.
+   *
+   * `['--import', 'tsx']` has no effect in a worker of Node 20. For what works there, see "Worker files in TypeScript"
+   * in the guide to workers.
+   */
+  readonly execArgv?: readonly string[] | undefined;
+  /**
+   * Working directory of the workers: a path, absolute or relative to that of the process. Only with `isolation:
+   * 'process'`, because threads share it. Default: that of the process.
+   */
+  readonly cwd?: string | undefined;
+  /**
+   * What happens to the text that workers print, with `console` or to `process.stdout` and `process.stderr`:
+   * - `inherit`: it appears where the process prints.
+   * - `capture`: it does not. `logs$` emits it line by line, with the task that printed it, and the last 20 lines of each
+   *   failed attempt are in `DeadLetter.history`, even if the attempt has killed its worker.
+   * - `ignore`: it is dropped.
+   *
+   * Native code, child processes and loggers that write to the files 1 and 2 themselves, such as pino, go past this if
+   * the workers are threads. If they are processes, such lines are captured without their task.
+   *
+   * Node and Bun only: Deno refuses `capture` and `ignore` with an `OptionError`, and browsers ignore them. A solver that
+   * runs on your own thread prints as usual. Default `inherit`.
+   */
+  readonly logs?: 'inherit' | 'capture' | 'ignore' | undefined;
+  /** Name of the worker threads, shown by debuggers. Default `rearguard`. */
+  readonly name?: string | undefined;
+  /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. */
+  readonly setupData?: unknown;
+  /**
+   * Whether values that would be silently changed by cloning are refused. These are:
+   * - objects that arrive empty: `Headers`, `AbortSignal`, `URL` on Node 20, and instances of classes that keep all
+   *   their data in private fields;
+   * - maps, sets and dates with properties of their own;
+   * - errors that lose their `code`, `errors` or `name`.
+   *
+   * Tasks, results, child tasks, broadcasts and `setupData` are checked. A value that would be changed is refused with
+   * a `DataCloneError` that names its path, like a value that cannot be cloned at all. Getters are not called. At most
+   * 10,000 values of each task or result are checked. An array of more than 64 elements is skipped if its first, middle
+   * and last element are primitive.
+   *
+   * Default: true, unless `NODE_ENV` is `production`. In browsers: true only if the bundler sets `NODE_ENV` to
+   * something else.
+   */
+  readonly checkClones?: boolean | undefined;
+}
+
+/** Options of `openPool`. */
+export interface OpenPoolOptions<T = unknown> extends PoolOptions<T> {
+  /**
+   * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrency +
+   * maxQueue` calls are unsettled at any time; `run` rejects further ones with a `QueueFullError`. To wait instead, use
+   * `await pool.room` before the call. Streams of tasks do not count: `queueCapacity` limits them. Default: no limit.
+   */
+  readonly maxQueue?: number | undefined;
+  /** Limits for `run()` calls that have a `key`. Streams have an option of their own. Default: one call of a key at a time. */
+  readonly perKey?: PerKey | undefined;
+  /** `SolveOptions.patience` for `run()` calls that have an `affinity`, in milliseconds, from 0. Default 100. */
+  readonly patience?: number | undefined;
+}
+
+/** What happens when a task has to run again after it has delivered some of its results. See `SolveOptions.rerun`. */
+export type Rerun = 'skip' | 'repeat' | 'fail';
+
+/** Options of one stream of tasks. An option that is `undefined` has its default. */
+export interface SolveOptions<T, R, P = R> {
+  /**
+   * Name of the solver of these tasks and their child tasks. Required if the worker file calls `exposeSolvers`, refused
+   * otherwise. If it is missing or unknown, no task runs, and the stream errors with an `OptionError`: at once, or when
+   * the first worker has started.
+   */
+  readonly solver?: string | undefined;
+  /**
+   * Receives each task that failed for good; the stream then continues without it. If `next` returns a promise, it
+   * is awaited like that of `processResult`. What it throws errors the stream. Default: the first failed task errors
+   * the stream, unless there is `onOutcome`.
+   */
+  readonly deadLetters?: NextObserver<DeadLetter<T>> | undefined;
+  /**
+   * Processes each result before it is emitted, for example to save it. The return value is emitted in place of the
+   * result; a promise is awaited first. If a task has several results, each of them is processed. What it throws errors
+   * the stream.
+   */
+  processResult?(result: R, task: T): P | PromiseLike<P>;
+  /**
+   * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
+   * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before
+   * the result is emitted. A failed task does not end the stream. What it throws errors the stream. The idea is the
+   * acknowledger of Broadway. Cannot be combined with `journal`. Default: none.
+   *
+   * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
+   * cancelled as well. A task may give several results only if there is `processResult`. Its `value` is then `undefined`.
+   *
+   * **Backpressure** A promise is awaited. Results that wait count against `resultCapacity`, and other outcomes against
+   * `queueCapacity`.
+   *
+   * **Cancellation** However the stream ends, even by unsubscribing, the tasks that are left are reported as `cancelled`,
+   * also those whose result was not processed. Those that never entered the queue have the `index` -1, and wait for no
+   * other call. A cancelled stream waits for these calls at most `stopTimeout`, and then makes the remaining ones at once.
+   */
+  onOutcome?(outcome: Outcome<T, R>): unknown;
+  /**
+   * Returns the part of a task that travels to the worker, such as `(message) => message.data`. The task itself stays on
+   * this thread with its methods, and all other options get it. Only `window.by` gets the payload.
+   *
+   * It may be called more than once for a task, so it must not change anything. If it throws, that task fails without a
+   * retry. A solver that enqueues child tasks errors the stream. Cannot be combined with `journal`. Default: the whole task
+   * travels.
+   */
+  payload?(task: T): unknown;
+  /**
+   * Maximum number of calls of `processResult` that run at the same time, a whole number from 1. It applies likewise to
+   * `deadLetters`, and to `onOutcome` unless `ordered` is set. Calls start in the order in which the outcomes arrive. Results are emitted as
+   * the calls finish, or in task order with `ordered`. Default 1.
+   */
+  readonly processConcurrency?: number | undefined;
+  /**
+   * Whether results are emitted in the order of their tasks. Default false: results are emitted as tasks finish.
+   *
+   * A result that is ready early waits for the results before it and counts against `resultCapacity`. This limits how
+   * far the workers run ahead of a slow task; beyond that, the scheduler has to wait. Cannot be combined with
+   * `priority`.
+   *
+   * - If a task has several results, all of them are emitted before those of the next task. A task that waits for its
+   *   turn may be aborted and run again from its beginning, to make room for the task whose turn it is.
+   * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so at once.
+   * - Child tasks come after the tasks that were pulled before their parent was done.
+   *
+   * ```marbles
+   * ordered: in the order of their tasks
+   *
+   * scheduler  a-b-c-(d|)
+   * worker 1   a=========-----------
+   * worker 2   --b=c=d==========----
+   * pool$      ----------(ABC)--(D|)
+   * ```
+   */
+  readonly ordered?: boolean | undefined;
+  /**
+   * Returns the key of a task. Tasks with the same key run one at a time, in the order in which they came. The next one
+   * starts when the previous one is done, failed or cancelled, after all its retries and the delays between them.
+   *
+   * A running task that times out or is cancelled is reported at once, but keeps its key until the worker has given it
+   * up or was terminated after `grace` or `stopTimeout`. Only then does its next attempt, or the next task with the
+   * same key, start.
+   *
+   * Keys are compared as in a `Map`, and a key that is not in use takes no memory. The function is called when a task
+   * is queued; what it throws errors the stream. Tasks that wait for their key stay in the queue. Default: no keys.
+   *
+   * ```marbles
+   * key: a, b and c one at a time
+   *
+   * scheduler  abx(c|)
+   * worker 1   a======b==c====----
+   * worker 2   --x=======---------
+   * pool$      -------A--(XB)-(C|)
+   * ```
+   */
+  key?(task: T): unknown;
+  /** How many tasks of one `key` run at a time, how fast, and whether keys take turns. Needs `key`. Default: one at a time. */
+  readonly perKey?: PerKey | undefined;
+  /**
+   * Returns what a task needs in its worker, such as the name of a model or a file. The task prefers the worker that had
+   * this affinity key last, in any stream or call of the pool. A worker prefers more tasks with its latest key. `patience`
+   * limits both. The idea is delay scheduling (Zaharia et al., 2010).
+   *
+   * Keys are compared as in a `Map`; `undefined` means any worker. The last 1,024 keys of each worker are remembered. A task
+   * is handed out only when a worker can start it, so tiny tasks become slower. The function is called when a task is
+   * queued; what it throws errors the stream. Default: no affinity.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/affinity.ts}
+   */
+  affinity?(task: T): unknown;
+  /**
+   * Milliseconds that a task waits for the worker of its `affinity`, from 0. Once it has been queued for so long, an idle
+   * worker takes it. Once it has been first in the queue for so long, no task overtakes it any more. Needs `affinity`.
+   * Default 100.
+   */
+  readonly patience?: number | undefined;
+  /**
+   * Returns the priority of a task, a finite number. Tasks with a higher priority run first. One level is worth one
+   * second of waiting: a task that has waited n seconds longer runs before a newer task that is n levels higher, so no
+   * task starves.
+   *
+   * The function is called when a task is queued; what it throws errors the stream. Only tasks in the queue are sorted.
+   * Default: all tasks have the same priority.
+   */
+  priority?(task: T): number;
+  /**
+   * Maximum number of tasks in flight plus results that the consumer has not taken yet, a whole number from 1. At the
+   * limit, no more tasks are handed to workers. Results wait for a later stage of the pipe, for `processResult`, for
+   * the reader of `iterate()` or `transform()`, or for their turn with `ordered`. Default 1,024.
+   */
+  readonly resultCapacity?: number | undefined;
+  /**
+   * Number of bytes that waiting results may take, those of generators included: a whole number from 1, or `Infinity`.
+   * At the limit no task starts, and generators wait. `resultCapacity` applies as well.
+   *
+   * Sizes are estimated as for `queueBytes`, once results have arrived, so this is no exact bound. Results that are under
+   * way come on top: about half the limit, and at least two for each task that can run. Default 64 MiB; no limit for `map()`.
+   */
+  readonly resultBytes?: number | undefined;
+  /**
+   * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
+   * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes and hosts get copies. A task that
+   * has moved something has one attempt, whatever `retry` and `maxAttempts` say. It is called once, when the task is
+   * queued. If it throws, the stream ends with that error.
+   */
+  transferTask?(task: T): TransferList;
+  /**
+   * What to do when an Observable that cannot be paused is too far ahead. Default: an `OverflowError` at 256 MiB.
+   *
+   * ```marbles
+   * overflow: 'drop-oldest', limit 1
+   *
+   * scheduler  abcdefg(h|)
+   * worker 1   a====b=======e====h====----
+   * pool$      -----A-------B----E----(H|)
+   * ```
+   */
+  readonly overflow?: Overflow | undefined;
+  /**
+   * Maximum running time of one attempt in milliseconds, above 0. The time in the queue does not count. Default: no
+   * limit.
+   *
+   * When the time has passed, the attempt fails with a `TaskTimeoutError`, and `context.signal` is aborted. If the
+   * solver does not give up within `PoolOptions.grace`, its worker is terminated and replaced, even if the solver
+   * blocks its thread. Other tasks in that worker are run again, which does not count as an attempt.
+   *
+   * If memory can be shared with the workers, the time that a task with several results waits for its consumer does not
+   * count.
+   *
+   * A function returns the limit of each task, child tasks included, or `undefined` for none. It is called once, when the
+   * task is queued. If it throws or returns anything else, the stream errors.
+   */
+  readonly timeout?: number | { limit(task: T): number | undefined }['limit'] | undefined;
+  /**
+   * Receives what running tasks pass to `TaskContext.report`, with the task. What it throws errors the stream. Default:
+   * reports are dropped.
+   */
+  onProgress?(value: unknown, task: T): void;
+  /**
+   * Receives each task that was taken from the scheduler but never entered the queue, so that you can put it back: those
+   * that `overflow` drops, and those that are left when the stream ends early. `PoolStatus.dropped` counts them. It may be
+   * called after the end, if a read of the scheduler takes that long. What it throws errors the stream, or becomes a
+   * warning once that has ended. Default: a drain that leaves such tasks warns.
+   */
+  onDropped?(task: T): void;
+  /**
+   * A label, such as `gpu`. In a pool over many machines, the tasks and their child tasks run only on hosts that have it
+   * among their `labels`. While there is none, they wait, and hold up no other tasks. A pool on one machine ignores it.
+   * Default: any host.
+   */
+  readonly on?: string | undefined;
+  /**
+   * Whether and how failed tasks are retried. What `delay` or `when` throws errors the stream. Default: failed tasks
+   * are not retried.
+   *
+   * ```marbles
+   * retry: b fails twice, and waits without a worker
+   *
+   * scheduler  a-b-(c|)
+   * worker 1   a=b=(!c)==b=!-----b=----
+   * pool$      --A-------C---------(B|)
+   * ```
+   */
+  readonly retry?: Retry<T> | undefined;
+  /** Cancels this stream when it is aborted. The stream then errors with the reason of the signal. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * What happens when a task has to run again, after a lost worker or for a retry, and has already delivered some of
+   * its results:
+   * - `skip`: the new attempt skips as many results as were already delivered. Right for a solver that gives the same
+   *   results each time.
+   * - `repeat`: all results are delivered again.
+   * - `fail`: the task fails instead of running again.
+   *
+   * Default `skip`.
+   */
+  readonly rerun?: Rerun | undefined;
+  /**
+   * Number of workers that may be lost while they run the same task, a whole number from 1. After that the task fails
+   * with a `WorkerLostError`; until then it is run again, alone in its worker. With 1, it is not run again. Default 3.
+   */
+  readonly maxAttempts?: number | undefined;
+  /**
+   * Number of tasks that you expect from the scheduler, a whole number from 0. Used only by `status$`, to estimate the
+   * remaining time. Default: unknown until the scheduler has finished.
+   */
+  readonly total?: number | undefined;
+  /**
+   * Keeps the outcome of each task, so that the work goes on where it was after the process was killed. Give
+   * `fileJournal(path)` of `rearguard/journal`. Save results in `processResult`: one that is saved after the pool, with
+   * `concatMap` for example, can be lost when the process is killed. Default: nothing is kept.
+   */
+  readonly journal?: Journal | undefined;
+  /**
+   * Returns the name of a task, such as its path or its key in a database. Default: tasks have no names.
+   *
+   * **Without a journal,** tasks of one solver that have the same id and are in the pool at the same time are executed
+   * once, across all streams and calls, as with Go's `singleflight`. Each of them gets the same result or error object.
+   * The first to be handed out runs, with its own `timeout` and `retry`, and its stream gets the child tasks. If it is
+   * cancelled, the next one runs instead. Duplicates wait in the queue and count against `queueCapacity`. A task that gives
+   * several results fails. If the function throws or returns no string, the stream errors.
+   *
+   * **With a `journal`,** it is the name by which the journal knows the task, and nothing is shared. Two tasks of one
+   * stream may not have the same name. Without it, a journal knows tasks by their number, and `scheduler` must be a
+   * function `(from) => …` that makes the tasks from that number on.
+   */
+  id?(task: T): string;
+}
+
+/**
+ * Options of a stream whose tasks are not what the solver takes, such as the messages of a broker.
+ *
+ * @typeParam M - what the scheduler gives.
+ * @typeParam T - what the solver takes.
+ */
+export interface PayloadOptions<M, T, R, P = R> extends SolveOptions<M, R, P> {
+  /** See `SolveOptions.payload`. */
+  payload(task: M): T;
+}
+
+/** Options of `workerPool`: where the tasks come from, what solves them, and how. */
+export interface WorkerPoolOptions<T, R, P = R> extends PoolOptions<T>, SolveOptions<T, R, P> {
+  /**
+   * Where the tasks come from: an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
+   * `fromThread(…)`, or a function that makes one of these for each run.
+   */
+  readonly scheduler: Scheduler<T>;
+  /** What solves the tasks; see `WorkerInput`. */
+  readonly worker: WorkerInput<T, R>;
+}

@@ -1,0 +1,17 @@
+import { OptionError } from '../errors/error-classes.js';
+import { snapshot } from './pack-values.js';
+import type { CloneRules } from './value-format.js';
+
+/**
+ * Clones the value of an option, so that it is what the workers will receive.
+ *
+ * @throws OptionError: the value cannot be cloned, so it could never be sent to a worker
+ */
+export function cloneOption(option: string, value: unknown, rules: CloneRules): unknown {
+  try {
+    return snapshot(option, value, rules);
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    throw new OptionError(option, value, `${option} must be something that can be cloned: ${why}`);
+  }
+}

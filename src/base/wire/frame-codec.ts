@@ -1,0 +1,61 @@
+import type { TransferList } from '../contract/transfer-list.js';
+import { pack, unpack } from '../serialization/pack-values.js';
+import { isPacked, type Packed } from '../serialization/value-format.js';
+import { ValueReader } from '../serialization/value-reader.js';
+import type { ValueWriter } from '../serialization/value-writer.js';
+import type { DownFrame, TasksFrame } from './worker-frames.js';
+
+/** The fields that most frames of tasks do not need. */
+type Rare = Pick<TasksFrame, 'attempts' | 'skips' | 'carried' | 'solver' | 'refusal'>;
+
+const TIMED = 1;
+const MOVED = 2;
+const HAS_RARE = 4;
+
+/** Stands for the frame `wake`, which must cost less than it saves. */
+const WAKE = 0;
+
+/**
+ * Makes the message for a frame to a worker. Each task in it is a copy of its own.
+ *
+ * @throws what `ValueWriter.write` throws
+ */
+export function packDown(frame: DownFrame, writer: ValueWriter, moved?: TransferList): unknown {
+  if (frame.type === 'broadcast') return { type: frame.type, message: pack(frame.message) };
+  if (frame.type !== 'tasks') return frame.type === 'wake' ? WAKE : frame;
+  const { first, values, ids, credit, attempts, timed, skips, carried, solver, refusal } = frame;
+  const hasRare = (attempts ?? skips ?? carried ?? solver ?? refusal) !== undefined;
+  try {
+    writer.byte((timed ? TIMED : 0) | (moved ? MOVED : 0) | (hasRare ? HAS_RARE : 0));
+    writer.number(first);
+    writer.number(credit);
+    writer.write(ids);
+    if (hasRare) writer.write({ attempts, skips, carried, solver, refusal }, undefined, false);
+    writer.size(values.length);
+    for (let at = 0; at < values.length; at++) writer.write(values[at], moved);
+  } catch (error) {
+    writer.take();
+    throw error;
+  }
+  return writer.take();
+}
+
+export function unpackDown(message: unknown): DownFrame {
+  if (isPacked(message)) return unpackTasks(new ValueReader(message));
+  if (message === WAKE) return { type: 'wake' };
+  const frame = message as DownFrame;
+  return frame.type === 'broadcast' ? { type: frame.type, message: unpack(frame.message as Packed) } : frame;
+}
+
+function unpackTasks(reader: ValueReader): TasksFrame {
+  const flags = reader.byte();
+  const first = reader.number();
+  const credit = reader.number();
+  const ids = reader.read() as TasksFrame['ids'];
+  const { attempts, skips, carried, solver, refusal } = (flags & HAS_RARE ? reader.read() : {}) as Rare;
+  const values = new Array<unknown>(reader.size());
+  for (let at = 0; at < values.length; at++) values[at] = reader.read();
+  const timed = (flags & TIMED) > 0;
+  const isMoved = (flags & MOVED) > 0;
+  return { type: 'tasks', first, values, ids, credit, attempts, timed, skips, carried, solver, refusal, isMoved };
+}

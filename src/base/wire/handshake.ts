@@ -1,0 +1,38 @@
+import type { PoolOptions } from '../contract/pool-options.js';
+import type { WorkerId } from '../contract/task.js';
+import type { CloneRules, Packed } from '../serialization/value-format.js';
+import type { LeaseBlock, LeaseFile } from './shared-lease-state.js';
+
+/** The configuration that a worker gets once, together with its port. */
+export interface WorkerInit extends CloneRules {
+  readonly workerId: WorkerId;
+  /** Maximum number of tasks that it runs at the same time. */
+  readonly concurrency: number;
+  /** It travels packed. */
+  readonly setupData: unknown;
+  readonly block: LeaseBlock | undefined;
+  /** The file that stands for shared memory in a process. The worker itself opens it. */
+  readonly leaseFile?: LeaseFile | undefined;
+  /** See `ThreadMemory`. */
+  readonly shared: SharedArrayBuffer | undefined;
+  /** Origin of the pool's clock, in ms of the machine's clock (see `clockOrigin`). Start times in the lease block use the pool's clock. */
+  readonly clockOrigin: number;
+  /** Whether outcomes report the memory in use. */
+  readonly reportsMemory: boolean;
+  /** What happens to the text that the worker prints. Only in Node. */
+  readonly logs?: PoolOptions['logs'];
+}
+
+/** Code of the error that a worker dies of if it gets a message that it cannot read. */
+export const UNREADABLE_FRAME = 'ERR_UNREADABLE_FRAME';
+
+/** The control module that a thread exposes through threads.js. The main thread calls one of its methods, once. The method throws if the file has not exposed that role. */
+export interface Control {
+  /**
+   * Starts the thread as a worker, with the solver given to `exposeSolver`. Returns how large its old generation may grow, in MiB, which can be less than was asked for. Undefined if
+   * the platform does not say it.
+   */
+  connect(port: unknown, welcome: WorkerInit): number | undefined;
+  /** Starts the thread as a scheduler, with the function given to `exposeScheduler`. */
+  schedule(port: unknown, data: Packed, checkClones: boolean): void;
+}

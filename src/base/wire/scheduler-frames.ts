@@ -1,0 +1,27 @@
+import { unpackAll } from '../serialization/pack-values.js';
+import { isPacked } from '../serialization/value-format.js';
+import type { EncodedError } from './worker-frames.js';
+
+/** A frame from the main thread to a scheduler thread. */
+export type SchedulerDownFrame =
+  /** Requests `count` more tasks. */
+  | { readonly type: 'request'; readonly count: number }
+  /** Ends the requests: the thread must release the scheduler and end. */
+  | { readonly type: 'close' }
+  /** Ends the thread at once, without releasing the scheduler. */
+  | { readonly type: 'exit' };
+
+/** A frame from a scheduler thread to the main thread. */
+export type SchedulerUpFrame =
+  /** The scheduler has started and waits for a request. */
+  | { readonly type: 'ready' }
+  /** Tasks in order, never more than the open requests. */
+  | { readonly type: 'tasks'; readonly values: unknown[] }
+  /** The scheduler has finished, or failed with `error`. The thread then ends by itself. */
+  | { readonly type: 'ended'; readonly error: EncodedError | undefined }
+  /** The scheduler was released after `close`; `error` is set if that failed. The thread then ends by itself. */
+  | { readonly type: 'released'; readonly error: EncodedError | undefined };
+
+/** Tasks travel packed, and all other frames as they are. */
+export const readSchedulerFrame = (message: unknown): SchedulerUpFrame =>
+  isPacked(message) ? { type: 'tasks', values: unpackAll(message) } : (message as SchedulerUpFrame);

@@ -1,0 +1,116 @@
+import type { LinkFault } from '../base/contract/link-fault.js';
+import type { Solve, SolverHooks, SolverOffer } from '../base/contract/solver.js';
+import { describeValue } from '../base/errors/describe-value.js';
+import { OptionError } from '../base/errors/error-classes.js';
+import { isThenable } from '../base/interop/is-thenable.js';
+import { callable, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
+import type { InlineLinks } from './link/inline/inline-link.js';
+
+/** The checked `worker` option. */
+export type CheckedWorker<T = unknown, R = unknown> =
+  | { readonly kind: 'url'; readonly url: URL }
+  /** `create` makes one worker. Its return value is not checked here. */
+  | { readonly kind: 'factory'; readonly create: () => unknown }
+  /** Runs on this thread. */
+  | {
+      readonly kind: 'inline';
+      readonly solve: Solve<T, R>;
+      readonly hooks: SolverHooks;
+      readonly offer?: SolverOffer;
+      /** With an `offer`: the functions of the user that `solve` calls. */
+      readonly functions?: readonly unknown[];
+      /** Faults to inject into its messages. */
+      readonly faults: readonly LinkFault[];
+      /** Given as a plain function, so the user may have expected a thread. */
+      readonly isBare?: true;
+      /** Starts the worker; `undefined`: the default of this platform. */
+      readonly links?: InlineLinks;
+    };
+
+const WANTED =
+  "a URL such as new URL('./solve.worker.js', import.meta.url), a function that makes a worker, or a solver";
+
+/** Checks the hooks of a solver that runs on this thread. */
+export const checkHooks: Rule<object> = nested({
+  setup: or(callable()),
+  teardown: or(callable()),
+  onBroadcast: or(callable()),
+});
+
+/** Whether the function must be called with `new`. Bundlers generate functions that return workers, but no classes. */
+export const isClass = (given: object): boolean =>
+  Object.getOwnPropertyDescriptor(given, 'prototype')?.writable === false;
+
+/** The correct form to suggest if a worker class was given. */
+export const suggestFactory = ({ name }: { readonly name: string }): string =>
+  `a function that makes a worker: () => new ${name || 'Worker'}(…), not the class itself`;
+
+/** The correct form to suggest if a string was given. */
+export function suggestUrl(given: string): string {
+  if (/^[a-z]:[\\/]/i.test(given)) return `a URL, not a path: pathToFileURL(${describeValue(given)}) of node:url`;
+  const isWhole = /^[a-z][a-z\d+.-]+:/i.test(given);
+  return `a URL, not a string: new URL(${describeValue(given)}${isWhole ? '' : ', import.meta.url'})`;
+}
+
+/** Returns the given URL, or `undefined` if it is none. Throws if no worker can be started from it. */
+export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
+  const { href, protocol } = given as Record<string, unknown>;
+  // Not `instanceof URL`, because jsdom and other realms have their own URL class.
+  if (typeof href !== 'string' || typeof protocol !== 'string') return undefined;
+  // A URL in a build of webpack may have the property `type`: see `UrlOfBundle`.
+  if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
+  // Bundlers that do not know the file of a URL as a worker file put a path in its place.
+  const why = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
+  throw refusal(option, href, `a URL with ${allowedProtocols.join(' or ')} (${why})`);
+}
+
+/**
+ * Determines the kind of a worker. A function without parameters makes workers. A function with parameters is a solver
+ * that runs on this thread, and so is what `exposeSolver` returned. Rest and default parameters do not count:
+ * `(...args) => …` and `(task = 0) => …` make workers.
+ *
+ * @param allowedProtocols - URL protocols from which this platform can start a worker, such as `['file:', 'data:']`
+ * @throws OptionError: missing, a string, a running worker, a URL with another protocol, or something else
+ */
+export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
+  return reading('worker', worker, () => {
+    if (worker === undefined || worker === null)
+      throw new OptionError('worker', worker, `worker is missing: give ${WANTED}`);
+    if (typeof worker === 'function') {
+      if (isClass(worker)) throw refusal('worker', worker, suggestFactory(worker));
+      return worker.length === 0
+        ? { kind: 'factory', create: worker as () => unknown }
+        : { kind: 'inline', solve: worker as Solve<T, R>, hooks: {}, faults: [], isBare: true };
+    }
+    if (typeof worker === 'string') throw refusal('worker', worker, suggestUrl(worker));
+    if (isThenable(worker)) throw refusal('worker', worker, `${WANTED}, not a promise of it`);
+    const url = checkWorkerUrl('worker', worker, allowedProtocols);
+    if (url) return { kind: 'url', url };
+    const { solve, hooks = {}, faults = [], links, tasks, postMessage } = worker as Record<string, unknown>;
+    if (typeof solve === 'function') {
+      checkHooks(hooks, 'worker.hooks');
+      const { offer, solvers, solveBatch } = worker as { offer?: SolverOffer; solvers?: object; solveBatch?: unknown };
+      return {
+        kind: 'inline',
+        solve: solve as Solve<T, R>,
+        hooks: hooks as SolverHooks,
+        ...(offer && { offer, functions: solvers ? Object.values(solvers) : [solveBatch] }),
+        // Already checked by `inlineWorker`.
+        faults: faults as readonly LinkFault[],
+        ...(typeof links === 'function' && { links: links as InlineLinks }),
+      };
+    }
+    if (typeof tasks === 'function') throw refusal('worker', worker, 'what exposeSolver returned, not exposeScheduler');
+    if (typeof postMessage === 'function')
+      throw refusal('worker', worker, 'a function that makes workers: () => new Worker(…)');
+    const name = exportedSolver(worker);
+    throw refusal('worker', worker, name === undefined ? WANTED : `the solver of the module: its export "${name}"`);
+  });
+}
+
+/** Finds the solver among the exports if a whole module was given. */
+function exportedSolver(module: object): string | undefined {
+  return Object.keys(module).find(
+    (name) => typeof (Reflect.get(module, name) as { solve?: unknown } | null | undefined)?.solve === 'function',
+  );
+}

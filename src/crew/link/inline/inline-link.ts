@@ -1,0 +1,248 @@
+import { asyncScheduler, type SchedulerLike } from 'rxjs';
+import { captureContext } from '#platform';
+import type { LinkFault } from '../../../base/contract/link-fault.js';
+import type { SolverModule } from '../../../base/contract/solver.js';
+import type { LeaseId } from '../../../base/contract/task.js';
+import type { TransferList } from '../../../base/contract/transfer-list.js';
+import { detach, snapshot } from '../../../base/serialization/pack-values.js';
+import { isPacked, type Packed } from '../../../base/serialization/value-format.js';
+import { ValueWriter } from '../../../base/serialization/value-writer.js';
+import { decodeError } from '../../../base/wire/decode-error.js';
+import { packDown, unpackDown } from '../../../base/wire/frame-codec.js';
+import { AnswerReader } from '../../../base/wire/outbox-reader.js';
+import {
+  createLeaseBlock,
+  type LeaseBlock,
+  markAborted,
+  type RunningLease,
+  runningLeases,
+  tagOf,
+} from '../../../base/wire/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../../base/wire/shared-memory.js';
+import { RevocableTasks } from '../../../base/wire/task-claims.js';
+import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
+import { MicrotaskGate } from '../../../worker/microtask-gate.js';
+import { SolverRuntime } from '../../../worker/solver-runtime.js';
+import type { Link, LinkEvents, Loss, OpenLink } from '../link.js';
+import { REFUSED, refuseWorkers } from './refuse-worker-results.js';
+import { SimulatedChannel, soon } from './simulated-channel.js';
+import { stopAfterCrash } from './stop-after-crash.js';
+
+export interface InlineLinkConfig {
+  readonly module: SolverModule<unknown, unknown>;
+  readonly concurrency: number;
+  readonly setupData: unknown;
+  /** The pool's clock. Frames take no time unless a fault delays them. Default `asyncScheduler`. */
+  readonly clock?: SchedulerLike | undefined;
+  /** Faults to inject, for all workers. Default: none. */
+  readonly faults?: readonly LinkFault[] | undefined;
+  readonly reportsMemory?: boolean | undefined;
+  readonly checkClones?: boolean | undefined;
+}
+
+/**
+ * Creates links to workers that are not threads. They use the same runtime and the same cloned frames as threads, but
+ * run on the caller's thread: a solver that blocks, blocks everything.
+ */
+export function inlineLinks(config: InlineLinkConfig): OpenLink {
+  // The workers share the state of their solver, so they share the gate.
+  const gate = new MicrotaskGate(afterMicrotasks);
+  return (id, events) => new InlineLink(id, events, config, gate);
+}
+
+/** Waits for 32 microtasks, which is ten async functions that return each other. To wait for the last would not work in virtual time. */
+function afterMicrotasks(work: () => void, left = 32): void {
+  soon(left > 1 ? () => afterMicrotasks(work, left - 1) : work);
+}
+
+/** Creates the links of an inline worker. */
+export type InlineLinks = typeof inlineLinks;
+
+class InlineLink implements Link {
+  readonly id: number;
+  private phase: 'starting' | 'ready' | 'stopped' | 'gone' = 'starting';
+  /** The worker has ended and runs nothing more. The link reports this after the frames that the worker sent before. */
+  private dead = false;
+  private exitRequested = false;
+  private failure: Pick<Loss, 'reason' | 'cause' | 'isPermanent'> | undefined;
+  private runningAtEnd: RunningLease[] | undefined;
+  private resolveGone: () => void = () => undefined;
+  private readonly whenGone: Promise<void>;
+  private readonly block: LeaseBlock | undefined;
+  private readonly revocable: RevocableTasks | undefined;
+  private readonly writer: ValueWriter;
+  private readonly answers = new AnswerReader();
+  /**
+   * A thread has no async context of the caller. Without a thread, the runtime runs in the context in which the worker
+   * was started.
+   */
+  private readonly inContext = captureContext();
+  private readonly down: SimulatedChannel;
+  private readonly up: SimulatedChannel;
+  private readonly runtime: SolverRuntime;
+  private readonly events: LinkEvents;
+
+  constructor(id: number, events: LinkEvents, config: InlineLinkConfig, gate: MicrotaskGate) {
+    const { module, concurrency, setupData, clock = asyncScheduler, faults = [] } = config;
+    const { reportsMemory = false, checkClones = false } = config;
+    this.id = id;
+    this.events = events;
+    this.block = createLeaseBlock(concurrency);
+    const shared = createSharedBuffer();
+    this.revocable = shared && new RevocableTasks(new ThreadMemory(shared));
+    this.writer = new ValueWriter({ checkClones });
+    this.whenGone = new Promise((resolve) => {
+      this.resolveGone = resolve;
+    });
+    const workerFaults = faults.filter(({ worker = id }) => worker === id);
+    this.down = new SimulatedChannel(
+      clock,
+      workerFaults.filter(({ direction }) => direction === 'to-worker'),
+    );
+    this.up = new SimulatedChannel(
+      clock,
+      workerFaults.filter(({ direction }) => direction === 'from-worker'),
+    );
+    this.runtime = new SolverRuntime(
+      stopAfterCrash(
+        refuseWorkers(module, () => this.refuse()),
+        () => this.dead,
+      ),
+      {
+        workerId: id,
+        concurrency,
+        setupData: snapshot('setupData', setupData, {}),
+        block: this.block,
+        shared,
+        clockOrigin: 0,
+        reportsMemory,
+        checkClones,
+      },
+      {
+        post: (message, transfer) => this.post(message, transfer),
+        gate,
+        clockOrigin: 0,
+        now: () => clock.now(),
+        // All workers share one heap, so its size says nothing about one of them.
+        memory: () => undefined,
+        later: (work) => soon(() => this.inContext(work)),
+        startTimer(work, ms) {
+          const timer = clock.schedule(work, ms);
+          return () => timer.unsubscribe();
+        },
+        leave: () => this.die(),
+        exit: () => {
+          this.exitRequested = true;
+          this.die();
+        },
+      },
+    );
+    this.down.deliverLater(() => this.inContext(() => this.runtime.start()));
+  }
+
+  send(frame: DownFrame, transfer?: TransferList): void {
+    if (this.phase === 'gone') return;
+    const copy = unpackDown(detach(packDown(frame, this.writer, transfer), transfer));
+    if (frame.type === 'tasks' && !transfer) this.revocable?.add(frame.first, frame.values.length);
+    if (frame.type === 'abort') markAborted(this.block, frame.leases);
+    if (frame.type === 'stop' && frame.abort) markAborted(this.block);
+    const { crash, times, ms } = this.down.next();
+    if (crash) return this.down.deliverLater(() => this.crash(), ms);
+    for (const each of copies(copy, times))
+      this.down.deliverLater(() => this.dead || this.inContext(() => this.runtime.receive(each)), ms);
+  }
+
+  revokeUnstarted(count: number): LeaseId[] | undefined {
+    if (this.revocable) return this.dead ? [] : this.revocable.revoke(count);
+    this.send({ type: 'return', count });
+    return undefined;
+  }
+
+  terminate(): Promise<void> {
+    this.exitRequested = true;
+    this.end();
+    // Do not wait for delayed frames: this is an end by force.
+    soon(() => this.gone());
+    return this.whenGone;
+  }
+
+  keepProcessAlive(): void {}
+
+  running(): readonly RunningLease[] | undefined {
+    return this.dead ? this.runningAtEnd : runningLeases(this.block);
+  }
+
+  private post(message: UpFrame | Packed, transfer: TransferList | undefined): void {
+    for (const frame of this.framesOf(detach(message, transfer))) {
+      const { crash, times, ms } = this.up.next();
+      if (crash) return this.crash(frame);
+      for (const each of copies(frame, times)) this.up.deliverLater(() => this.receive(each), ms);
+    }
+  }
+
+  private framesOf(message: UpFrame | Packed): UpFrame[] {
+    if (isPacked(message)) return this.answers.receive(message);
+    return [message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : message];
+  }
+
+  private receive(frame: UpFrame): void {
+    if (this.phase === 'gone') return;
+    if (frame.type === 'failed') {
+      const hook = this.phase === 'starting' ? 'setup' : 'onBroadcast';
+      this.failure ??= { reason: `failed in ${hook}`, cause: decodeError(frame.error) };
+      return this.gone();
+    }
+    if (frame.type === 'ready' || frame.type === 'stopped') this.phase = frame.type;
+    this.events.frame(frame);
+  }
+
+  private crash(lost?: UpFrame): void {
+    if (this.dead) return;
+    this.failure ??= { reason: 'crashed (injected fault)', cause: undefined };
+    this.die();
+    // A task whose answer goes down alone has lost an attempt, although it has left the lease block.
+    if (lost?.type === 'outcomes' && lost.values.length === 1)
+      this.runningAtEnd = this.runningAtEnd?.concat({ tag: tagOf(lost.leases as LeaseId), since: 0 });
+  }
+
+  private refuse(): void {
+    if (this.dead) return;
+    this.failure ??= { reason: REFUSED, cause: undefined, isPermanent: true };
+    this.die();
+  }
+
+  /** Ends the worker. Frames that it sent before are delivered first. */
+  private die(): void {
+    this.end();
+    this.up.deliverLater(() => this.gone());
+  }
+
+  private end(): void {
+    if (this.dead) return;
+    // Read the leases now: unlike in a thread, promises of the solvers continue and write into the block.
+    this.runningAtEnd = runningLeases(this.block);
+    this.dead = true;
+  }
+
+  private gone(): void {
+    if (this.phase === 'gone') return;
+    const { phase, exitRequested, failure } = this;
+    this.end();
+    this.phase = 'gone';
+    this.resolveGone();
+    if (!failure && (exitRequested || phase === 'stopped')) return this.events.exited();
+    const why = failure ?? { reason: 'went away', cause: undefined };
+    this.events.lost({ ...why, exitCode: undefined, atStart: phase === 'starting', forced: false });
+  }
+}
+
+/** Returns one copy of a frame for each time that it arrives. */
+function copies<F>(frame: F, times: number): F[] {
+  if (times < 2) return times === 0 ? [] : [frame];
+  try {
+    return [structuredClone(frame), frame];
+  } catch {
+    // The frame holds something that can only be transferred.
+    return [frame];
+  }
+}

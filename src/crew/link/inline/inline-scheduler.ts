@@ -1,0 +1,58 @@
+import type { SchedulerLike, Subscription } from 'rxjs';
+import { captureContext } from '#platform';
+import type { MakeTasks } from '../../../base/contract/thread-scheduler.js';
+import { detach, snapshot } from '../../../base/serialization/pack-values.js';
+import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/wire/scheduler-frames.js';
+import { warnOfStuckScheduler } from '../../../platform/stuck-scheduler.js';
+import { SchedulerRuntime } from '../../../worker/scheduler/scheduler-runtime.js';
+import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
+import { soon } from './simulated-channel.js';
+
+export interface InlineSchedulerConfig {
+  readonly tasks: MakeTasks<unknown, never>;
+  readonly data: unknown;
+  readonly stopTimeout: number;
+  readonly checkClones?: boolean | undefined;
+  readonly clock: SchedulerLike;
+}
+
+/**
+ * Starts a `fromThread` scheduler that is not a thread. It uses the same runtime and the same cloned frames as a
+ * thread, but runs on the caller's thread.
+ * If it cannot be released in time, it is abandoned: there is no thread to terminate.
+ */
+export function inlineScheduler(config: InlineSchedulerConfig, events: SchedulerThreadEvents): SchedulerThread {
+  const { tasks, data, stopTimeout, clock, checkClones = false } = config;
+  let stopTimer: Subscription | undefined;
+  let isGone = false;
+  const gone = (): void => {
+    if (isGone) return;
+    isGone = true;
+    stopTimer?.unsubscribe();
+    events.gone('went away', undefined);
+  };
+  const inContext = captureContext();
+  const runtime = new SchedulerRuntime(tasks, snapshot('data', data, {}), {
+    post(message, transfer) {
+      const copy = readSchedulerFrame(detach(message, transfer));
+      soon(() => isGone || events.frame(copy));
+    },
+    checkClones,
+    now: () => clock.now(),
+    later: (work) => soon(() => inContext(work)),
+    leave: () => soon(gone),
+    exit: gone,
+  });
+  const send = (frame: SchedulerDownFrame): void => soon(() => isGone || inContext(() => runtime.receive(frame)));
+  soon(() => inContext(() => runtime.start()));
+  return {
+    request: (count) => send({ type: 'request', count }),
+    close() {
+      send({ type: 'close' });
+      stopTimer = clock.schedule(() => {
+        warnOfStuckScheduler('ended its thread', stopTimeout, 'data');
+        gone();
+      }, stopTimeout);
+    },
+  };
+}

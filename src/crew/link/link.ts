@@ -1,0 +1,76 @@
+import type { LeaseId, WorkerId } from '../../base/contract/task.js';
+import type { TransferList } from '../../base/contract/transfer-list.js';
+import type { RunningLease } from '../../base/wire/shared-lease-state.js';
+import type { DownFrame, UpFrame } from '../../base/wire/worker-frames.js';
+import type { LingeringThreads, WorkerLogs } from '../../platform/platform-types.js';
+
+/** Why a worker was lost. */
+export interface Loss {
+  /** A phrase such as `exited with code 3`, `ran out of memory` or `threw outside any task`. */
+  readonly reason: string;
+  readonly exitCode: number | undefined;
+  /** Name of the host, if the worker was on another machine. */
+  readonly host?: string;
+  /** The signal that ended a worker process. */
+  readonly signal?: string | undefined;
+  /** What the worker threw, if that is known. */
+  readonly cause: unknown;
+  /** True if the worker was never ready. */
+  readonly atStart: boolean;
+  /** The worker was terminated because of a task that had its outcome already: none of its other tasks is to blame. */
+  readonly forced: boolean;
+  /** A new worker would fail as well, because the pool was given something that is not a worker. */
+  readonly isPermanent?: true;
+  /** A message to or from the worker could not be read: any of its tasks or results may be the reason. */
+  readonly isUnreadable?: true;
+}
+
+/** What a link reports, in the order in which it happened. */
+export interface LinkEvents {
+  /** A frame arrived. */
+  frame(frame: UpFrame): void;
+  /** The worker was lost. All frames that it had sent were reported before. Nothing follows. */
+  lost(loss: Loss): void;
+  /** The worker has stopped as told and its thread is gone. Nothing follows. */
+  exited(): void;
+}
+
+/** The main-thread end of one worker. */
+export interface Link {
+  readonly id: WorkerId;
+  /**
+   * Sends a frame. Throws, and sends nothing, if a value in it cannot be cloned. An `abort`, or a `stop` with one, is
+   * also written into the shared lease block, so that a solver that blocks its thread can see it.
+   */
+  send(frame: DownFrame, transfer?: TransferList): void;
+  /**
+   * Asks the worker to exit, then ends it by force. Resolves when it is gone. `exited` follows, not `lost`. Idempotent.
+   */
+  terminate(): Promise<void>;
+  /** Sets whether the worker keeps the process alive. At first it does. */
+  keepProcessAlive(keepsProcessAlive: boolean): void;
+  /**
+   * Takes back up to `count` tasks that the worker has not begun, the last ones first. Returns their leases, or
+   * undefined if the worker has to be asked. In that case a `returned` frame follows, unless the worker is lost. In the
+   * other case one follows when the worker finds them gone. It has the tasks that it was just about to begin, if any.
+   */
+  revokeUnstarted(count: number): LeaseId[] | undefined;
+  /** Reports the answers that have waited in the worker since the call before. Absent where none can wait or be seen. */
+  collect?: (() => void) | undefined;
+  /** Returns the leases that the worker has begun and not ended, or undefined if they are unknown. */
+  running(): readonly RunningLease[] | undefined;
+  /**
+   * Records a CPU profile of the worker for `ms` milliseconds. Resolves with the text of a `.cpuprofile` file, or with
+   * undefined if such workers cannot be profiled.
+   */
+  profile?(ms: number): Promise<string | undefined>;
+}
+
+/** Starts a worker and its link. The link reports to `events`, but never before this function has returned. */
+export interface OpenLink {
+  (id: WorkerId, events: LinkEvents): Link;
+  /** The workers that were reported as gone, but still run a native call. */
+  readonly lingering?: Omit<LingeringThreads, 'endingOf'> | undefined;
+  /** Takes what the workers print. Default: they print as usual. */
+  readonly logs?: Omit<WorkerLogs, 'takeOver'> | undefined;
+}

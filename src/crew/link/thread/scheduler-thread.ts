@@ -1,0 +1,61 @@
+import type { SchedulerLike, Subscription } from 'rxjs';
+import type { SourceStartOptions } from '../../../base/contract/source.js';
+import { pack } from '../../../base/serialization/pack-values.js';
+import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/wire/scheduler-frames.js';
+import type { WorkerSource } from '../../../platform/platform-types.js';
+import { warnOfStuckScheduler } from '../../../platform/stuck-scheduler.js';
+import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
+import { reasonOf } from './thread-failure.js';
+import { ThreadHandle } from './thread-handle.js';
+
+export interface SchedulerThreadConfig extends SourceStartOptions {
+  readonly source: WorkerSource;
+  readonly data: unknown;
+  readonly clock: SchedulerLike;
+}
+
+/**
+ * Starts a scheduler in a real thread. The thread keeps the process alive until it is gone, so that the scheduler is
+ * always released.
+ */
+export function schedulerThread(config: SchedulerThreadConfig, events: SchedulerThreadEvents): SchedulerThread {
+  const { source, data, startTimeout, stopTimeout, clock, checkClones = false } = config;
+  let stopTimer: Subscription | undefined;
+  const handle = new ThreadHandle<SchedulerDownFrame, unknown>(
+    {
+      source,
+      thread: { name: 'rearguard scheduler' },
+      startTimeout,
+      clock,
+      call: 'exposeScheduler',
+      connect: (control, port) => control.schedule(port, pack(data), checkClones),
+    },
+    {
+      frame(message) {
+        const frame = readSchedulerFrame(message);
+        if (frame.type === 'ready' && !handle.ready()) return;
+        if (frame.type === 'ended' || frame.type === 'released') {
+          stopTimer?.unsubscribe();
+          handle.leaving();
+        }
+        events.frame(frame);
+      },
+      gone({ failure, exitCode }) {
+        stopTimer?.unsubscribe();
+        events.gone(reasonOf(failure, { exitCode }), failure?.cause);
+      },
+    },
+  );
+  return {
+    request: (count) => handle.post({ type: 'request', count }),
+    close() {
+      // A thread without its port has not started the scheduler.
+      if (!handle.hasPort) return void handle.terminate();
+      handle.post({ type: 'close' });
+      stopTimer = clock.schedule(() => {
+        warnOfStuckScheduler('ended its thread', stopTimeout, 'data');
+        void handle.terminate();
+      }, stopTimeout);
+    },
+  };
+}

@@ -1,0 +1,136 @@
+import type { LeaseId } from '../../../base/contract/task.js';
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { UNREADABLE_FRAME } from '../../../base/wire/handshake.js';
+import type { Killed } from '../../../platform/platform-types.js';
+import type { Loss } from '../link.js';
+
+/** Why a thread failed, as far as this was known before it was gone. */
+export interface Failure {
+  readonly what: string;
+  readonly cause: unknown;
+  /** A message between the thread and this one could not be read. */
+  readonly isUnreadable?: true;
+}
+
+/** How a thread or a process exited. */
+export interface Exit {
+  readonly exitCode: number | undefined;
+  /** Set if a signal ended the process. */
+  readonly killed?: Killed | undefined;
+}
+
+/** How a thread ended. */
+export interface ThreadEnd extends Exit {
+  /** The first failure; undefined if there was none or none was reported. */
+  readonly failure: Failure | undefined;
+  /** The thread was told to exit, or had announced its end. */
+  readonly asked: boolean;
+  /** The thread was never ready. */
+  readonly atStart: boolean;
+  /** The leases that the thread had begun and not ended, if it has told them. */
+  readonly running: readonly LeaseId[] | undefined;
+}
+
+/** Returns the failure that an `error` event of a thread stands for. */
+export function failureOf(error: unknown): Failure {
+  const code = (error as { code?: unknown } | undefined)?.code;
+  if (code === 'ERR_WORKER_OUT_OF_MEMORY') return { what: 'ran out of memory', cause: error };
+  if (code === UNREADABLE_FRAME)
+    return { what: 'was sent a message that it cannot read', cause: error, isUnreadable: true };
+  return { what: `died of an uncaught error (${describeThrown(error)})`, cause: error };
+}
+
+/** Returns the failure of a thread that could not be started. */
+export const startFailure = (cause: unknown): Failure => ({
+  what: `could not be started (${describeThrown(cause)})`,
+  cause,
+});
+
+/** The file of a thread and the function that it must call. */
+export interface ThreadFile {
+  /** The file as messages show it; undefined if a function of the user created the worker. */
+  readonly file: string | undefined;
+  readonly call: 'exposeSolver' | 'exposeScheduler';
+}
+
+/** Maximum length of a URL in messages: a data URL contains the text of the whole file. */
+const MAX_LENGTH = 120;
+
+/** Returns the URL of a worker file as messages show it. */
+export const shownFile = ({ href }: { readonly href: string }): string =>
+  href.length > MAX_LENGTH ? `${href.slice(0, MAX_LENGTH)}…` : href;
+
+const fileName = ({ file }: ThreadFile): string => file ?? 'the file of the worker that the function made';
+const callQuestion = (of: ThreadFile): string => `does ${fileName(of)} call ${of.call}?`;
+
+/**
+ * Returns the failure of a thread with an error before its file called `exposeSolver` or `exposeScheduler`: the file,
+ * or one that it imports, is broken.
+ */
+export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
+  const { what, cause } = failureOf(error);
+  const { name, message } = (error ?? {}) as { name?: unknown; message?: unknown };
+  let hint = '';
+  if (name === 'SyntaxError') hint = ', or a file that it imports: `node --check` shows the line';
+  if (/^Unknown file extension "\.[cm]?ts"/.test(String(message))) hint = ': compile it, or use Node 22.18 or later';
+  return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
+}
+
+/** Returns the failure of a thread that ended by itself before its file called `exposeSolver` or `exposeScheduler`. */
+export const exitedBeforeReady = (exit: Exit, of: ThreadFile): Failure => ({
+  what:
+    exit.exitCode === 0
+      ? `ended before it was ready (exit code 0): ${callQuestion(of)}`
+      : `${reasonOf(undefined, exit)} while it loaded ${fileName(of)}`,
+  cause: undefined,
+});
+
+/**
+ * How far a thread has come with its start: its file is loading; it has called `exposeSolver` or `exposeScheduler`; it
+ * has its port and has begun.
+ */
+export type Progress = 'loads' | 'has called' | 'has begun';
+
+/** What is known about a thread that took too long to start. */
+export interface LateStart {
+  readonly startTimeout: number;
+  /** Number of times that the thread was given `startTimeout`. */
+  readonly times: number;
+  readonly progress: Progress;
+  /** Files could not be loaded meanwhile, because the thread pool of the process was busy. */
+  readonly wasBusy: boolean;
+}
+
+/** Returns the failure of a thread that was not ready in time. */
+export function startTimedOut({ startTimeout, times, progress, wasBusy }: LateStart, of: ThreadFile): Failure {
+  const limit = `${startTimeout * times} ms (startTimeout${times > 1 ? ` × ${times}` : ''})`;
+  return { what: `was not ready within ${limit}${whyLate(progress, of)}${wasBusy ? BUSY : ''}`, cause: undefined };
+}
+
+const BUSY = ' The thread pool of this process, in which Node loads files, was busy: see UV_THREADPOOL_SIZE.';
+
+function whyLate(progress: Progress, of: ThreadFile): string {
+  if (progress === 'loads') return `: is ${fileName(of)} slow to load, or does it not call ${of.call}?`;
+  if (progress === 'has called') return '';
+  return of.call === 'exposeSolver'
+    ? ': its setup has not ended'
+    : ': the function given to exposeScheduler has not returned';
+}
+
+/** Describes the end of a thread or process in words that follow "the worker" or "the thread". */
+export const reasonOf = (failure: Failure | undefined, { exitCode, killed }: Exit): string =>
+  failure?.what ?? killed?.what ?? (exitCode === undefined ? 'went away' : `exited with code ${exitCode}`);
+
+/** Builds the loss of a worker from what is known about the end of its thread. */
+export function lossOf(end: Omit<ThreadEnd, 'asked' | 'running'>): Loss {
+  const { failure, exitCode, killed, atStart } = end;
+  const loss = {
+    reason: reasonOf(failure, end),
+    exitCode,
+    signal: killed?.signal,
+    cause: failure?.cause,
+    atStart,
+    forced: false,
+  };
+  return failure?.isUnreadable ? { ...loss, isUnreadable: true } : loss;
+}

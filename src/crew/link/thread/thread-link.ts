@@ -1,0 +1,174 @@
+import type { SchedulerLike } from 'rxjs';
+import { clockOrigin, warnOfLowerLimit } from '#platform';
+import type { LeaseId } from '../../../base/contract/task.js';
+import type { TransferList } from '../../../base/contract/transfer-list.js';
+import { pack } from '../../../base/serialization/pack-values.js';
+import { isPacked } from '../../../base/serialization/value-format.js';
+import { ValueWriter } from '../../../base/serialization/value-writer.js';
+import { decodeError } from '../../../base/wire/decode-error.js';
+import { packDown } from '../../../base/wire/frame-codec.js';
+import type { WorkerInit } from '../../../base/wire/handshake.js';
+import { AnswerReader } from '../../../base/wire/outbox-reader.js';
+import {
+  createLeaseBlock,
+  type LeaseBlock,
+  markAborted,
+  type RunningLease,
+  runningLeases,
+  tagOf,
+} from '../../../base/wire/shared-lease-state.js';
+import { createSharedBuffer, type SharedMemory, ThreadMemory } from '../../../base/wire/shared-memory.js';
+import { RevocableTasks } from '../../../base/wire/task-claims.js';
+import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
+import type {
+  LingeringThreads,
+  LinkLeaseFile,
+  OpenCarrier,
+  ThreadOptions,
+  WorkerSource,
+} from '../../../platform/platform-types.js';
+import type { Link, LinkEvents, OpenLink } from '../link.js';
+import { lossOf, type ThreadEnd } from './thread-failure.js';
+import { ThreadHandle } from './thread-handle.js';
+
+/** What all workers of a pool are told in the same words. */
+type Instructions = Omit<WorkerInit, 'workerId' | 'block' | 'shared' | 'clockOrigin'>;
+
+export interface ThreadLinkConfig extends Instructions {
+  readonly source: WorkerSource;
+  readonly thread: ThreadOptions;
+  readonly startTimeout: number;
+  readonly clock: SchedulerLike;
+  readonly lingering?: LingeringThreads | undefined;
+  /** Default: threads. */
+  readonly openCarrier?: OpenCarrier | undefined;
+}
+
+/** Creates links to real threads. */
+export function threadLinks(config: ThreadLinkConfig): OpenLink {
+  const packed = { ...config, setupData: pack(config.setupData) };
+  const writer = new ValueWriter(config, new Uint8Array(65_536));
+  return (id, events) => new ThreadLink(id, events, packed, writer);
+}
+
+class ThreadLink implements Link {
+  readonly id: number;
+  private readonly handle: ThreadHandle<unknown, unknown>;
+  private readonly writer: ValueWriter;
+  private readonly answers = new AnswerReader();
+  /** These three are undefined if no memory is shared. */
+  private readonly shared: SharedMemory | undefined;
+  private readonly revocable: RevocableTasks | undefined;
+  private readonly block: LeaseBlock | undefined;
+  /** Stands for the memory and the block of a process. */
+  private readonly leaseFile: LinkLeaseFile | undefined;
+  private readonly events: LinkEvents;
+  /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
+  private lastRunning: readonly RunningLease[] | undefined;
+
+  constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter) {
+    const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
+    this.id = id;
+    this.events = events;
+    const carrier = openCarrier?.(instructions.concurrency);
+    this.leaseFile = carrier?.leaseFile;
+    this.writer = writer;
+    this.block = carrier ? undefined : createLeaseBlock(instructions.concurrency);
+    const shared = carrier ? undefined : createSharedBuffer();
+    this.shared = this.leaseFile ?? (shared && new ThreadMemory(shared));
+    this.revocable = this.shared && new RevocableTasks(this.shared);
+    const welcome: WorkerInit = {
+      ...instructions,
+      workerId: id,
+      block: this.block,
+      shared,
+      clockOrigin: clockOrigin(),
+    };
+    this.handle = new ThreadHandle(
+      {
+        ...config,
+        carrier,
+        thread: { ...thread, worker: id },
+        ending: lingering?.endingOf(id),
+        call: 'exposeSolver',
+        connect: async (control, port) => warnOfLowerLimit(thread, await control.connect(port, welcome)),
+      },
+      {
+        frame: (message) => this.receive(message),
+        drained: () => this.report(this.shared && this.answers.collect(this.shared, true)),
+        gone: (end) => this.gone(end),
+      },
+    );
+  }
+
+  send(frame: DownFrame, transfer?: TransferList): void {
+    if (this.handle.isGone) return;
+    if (frame.type === 'abort') this.markAborted(frame.leases);
+    else if (frame.type === 'stop' && frame.abort) this.markAborted();
+    const isRevocable = frame.type === 'tasks' && !transfer;
+    this.handle.post(packDown(frame, this.writer, transfer), isRevocable ? frame.copies : transfer);
+    if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
+  }
+
+  revokeUnstarted(count: number): LeaseId[] | undefined {
+    if (this.revocable) return this.revocable.revoke(count);
+    this.handle.post({ type: 'return', count });
+    return undefined;
+  }
+
+  terminate(): Promise<void> {
+    this.revokeAll();
+    return this.handle.terminate();
+  }
+
+  keepProcessAlive(keepsProcessAlive: boolean): void {
+    this.handle.keepProcessAlive(keepsProcessAlive);
+  }
+
+  collect(): void {
+    if (this.shared && !this.handle.isGone) this.report(this.answers.collect(this.shared, false));
+  }
+
+  running(): readonly RunningLease[] | undefined {
+    return this.leaseFile?.running() ?? runningLeases(this.block) ?? this.lastRunning;
+  }
+
+  profile(ms: number): Promise<string | undefined> {
+    return this.handle.profile(ms);
+  }
+
+  private markAborted(leases?: readonly LeaseId[]): void {
+    if (this.leaseFile) this.leaseFile.abort(leases);
+    else markAborted(this.block, leases);
+  }
+
+  private report(frames: readonly UpFrame[] = []): void {
+    for (const frame of frames) this.events.frame(frame);
+  }
+
+  private receive(message: unknown): void {
+    if (isPacked(message)) return this.report(this.answers.receive(message));
+    const frame = message as UpFrame;
+    if (frame.type === 'returned' && this.revocable) return this.events.frame(this.revocable.returned(frame.leases));
+    if (frame.type === 'failed') {
+      const hook = this.handle.isStarting ? 'setup' : 'onBroadcast';
+      return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });
+    }
+    if (frame.type === 'ready' && !this.handle.ready()) return;
+    if (frame.type === 'stopped') this.handle.leaving();
+    this.events.frame(frame);
+  }
+
+  /** Keeps a worker that ends from beginning tasks that others will run: Chromium stops a terminated thread up to two seconds later. */
+  private revokeAll(): void {
+    this.revocable?.revoke(Number.POSITIVE_INFINITY);
+  }
+
+  private gone(end: ThreadEnd): void {
+    const { failure, asked, running } = end;
+    this.revokeAll();
+    this.lastRunning = running?.map((lease) => ({ tag: tagOf(lease), since: 0 }));
+    if (asked && !failure) this.events.exited();
+    else this.events.lost(lossOf(end));
+  }
+}

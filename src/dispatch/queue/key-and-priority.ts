@@ -1,0 +1,60 @@
+import type { Marks } from '../../base/contract/task.js';
+import type { TransferList } from '../../base/contract/transfer-list.js';
+import { describeValue } from '../../base/errors/describe-value.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+
+/** The key of a task whose stream has no `key` option. */
+export const NO_KEY: unique symbol = Symbol('no key');
+
+/** The options that are read once for each task, when it is queued. */
+export interface MarkOptions<T> {
+  readonly key?: ((task: T) => unknown) | undefined;
+  readonly priority?: ((task: T) => number) | undefined;
+  readonly affinity?: ((task: T) => unknown) | undefined;
+  readonly id?: ((task: T) => string) | undefined;
+  readonly timeout?: ((task: T) => number | undefined) | undefined;
+  readonly transferTask?: ((task: T) => TransferList) | undefined;
+}
+
+/**
+ * Returns the function that reads the marks of each task; undefined if none of the options is set.
+ *
+ * That function throws what the options throw, and an OptionError if `priority` returns no finite number, `id`
+ * no string or `transferTask` no array.
+ */
+export function markTasks<T>({
+  key,
+  priority,
+  affinity,
+  id,
+  timeout,
+  transferTask,
+}: MarkOptions<T>): ((tasks: readonly T[]) => Marks[]) | undefined {
+  if (!key && !priority && !affinity && !id && !timeout && !transferTask) return undefined;
+  const mark = (task: T): Marks => ({ key: key ? key(task) : NO_KEY, priority: priority ? finite(priority(task)) : 0 });
+  if (!affinity && !id && !timeout && !transferTask) return (tasks) => tasks.map(mark);
+  return (tasks) =>
+    tasks.map((task) =>
+      Object.assign(mark(task), {
+        affinity: affinity?.(task),
+        id: id && text(id(task)),
+        timeout: timeout?.(task),
+        transfer: transferTask && list(transferTask(task)),
+      }),
+    );
+}
+
+function list(transfer: TransferList): TransferList {
+  if (Array.isArray(transfer)) return transfer;
+  throw new OptionError('transferTask', transfer, `transferTask must return an array: got ${describeValue(transfer)}`);
+}
+
+function text(id: string): string {
+  if (typeof id === 'string') return id;
+  throw new OptionError('id', id, `id must return a string: got ${describeValue(id)}`);
+}
+
+function finite(priority: number): number {
+  if (Number.isFinite(priority)) return priority;
+  throw new OptionError('priority', priority, `priority must return a finite number: got ${describeValue(priority)}`);
+}

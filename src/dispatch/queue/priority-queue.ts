@@ -1,0 +1,106 @@
+import type { Task } from '../../base/contract/task.js';
+import type { TaskQueue } from '../../base/contract/task-queue.js';
+import { TaskHeap } from './task-heap.js';
+import { TaskList } from './task-list.js';
+
+/** Milliseconds of waiting that make up for one level of priority. */
+export const LEVEL_MS = 1000;
+
+/**
+ * Orders tasks by priority and age. A task overtakes newer tasks of a higher priority once it has waited one second
+ * longer for each level between them, so no task starves. A task that was put back keeps its rank.
+ *
+ * All tasks age at the same rate, so two tasks never change their order and none has to be moved.
+ */
+export class PriorityQueue implements TaskQueue {
+  /** New tasks that came in the order of their rank, as nearly all do. Sorting them into a heap would cost more. */
+  private readonly line = new TaskList();
+  /** Rank and id of the last task in `line`. */
+  private lastRank = 0;
+  private lastId = 0;
+  /** New tasks that go before others that came earlier. */
+  private readonly overtaking = new TaskHeap(goesBefore);
+  private readonly putBackTasks = new TaskHeap(goesBefore);
+
+  get size(): number {
+    return this.line.size + this.overtaking.size + this.putBackTasks.size;
+  }
+
+  get ready(): number {
+    return this.size;
+  }
+
+  get returned(): number {
+    return this.putBackTasks.size;
+  }
+
+  peek(fresh: number): Task | undefined {
+    return this.selectQueue(fresh).peek();
+  }
+
+  push(task: Task): void {
+    const rank = rankOf(task);
+    if (this.line.size > 0 && (rank === this.lastRank ? task.id < this.lastId : rank > this.lastRank)) {
+      this.overtaking.push(task);
+      return;
+    }
+    this.line.push(task);
+    this.lastRank = rank;
+    this.lastId = task.id;
+  }
+
+  putBack(tasks: readonly Task[]): void {
+    for (const task of tasks) this.putBackTasks.push(task);
+  }
+
+  take(count: number, fresh: number): Task[] {
+    const taken: Task[] = [];
+    let room = fresh;
+    while (taken.length < count) {
+      const from = this.selectQueue(room);
+      const next = from.peek();
+      if (!next || (next.suspect && taken.length > 0)) break;
+      from.take();
+      taken.push(next);
+      if (next.suspect) break;
+      if (from !== this.putBackTasks) room--;
+    }
+    return taken;
+  }
+
+  settled(): void {
+    // Tasks do not wait for each other in this queue.
+  }
+
+  remove(task: Task): boolean {
+    return this.putBackTasks.remove(task) || this.overtaking.remove(task) || this.line.remove(task);
+  }
+
+  clear(): Task[] {
+    const tasks = [...this.putBackTasks.clear(), ...this.overtaking.clear(), ...this.line.takeUpTo(this.line.size)];
+    return tasks.sort((a, b) => (goesBefore(a, b) ? -1 : 1));
+  }
+
+  /**
+   * Returns the part of the queue that holds the next task. Without room for a new task, only those that were put back
+   * may go.
+   */
+  private selectQueue(room: number): Pick<TaskHeap, 'peek' | 'take'> {
+    const returned = this.putBackTasks.peek();
+    if (room <= 0) return this.putBackTasks;
+    const overtaking = this.overtaking.peek();
+    const inLine = this.line.peek();
+    const isOvertaken = overtaking !== undefined && (!inLine || goesBefore(overtaking, inLine));
+    const first = isOvertaken ? overtaking : inLine;
+    if (returned && (!first || goesBefore(returned, first))) return this.putBackTasks;
+    return isOvertaken ? this.overtaking : this.line;
+  }
+}
+
+const rankOf = ({ priority, queuedAt }: Task): number => priority * LEVEL_MS - queuedAt;
+
+export function goesBefore(a: Task, b: Task): boolean {
+  const first = rankOf(a);
+  const second = rankOf(b);
+  return first === second ? a.id < b.id : first > second;
+}

@@ -1,0 +1,23 @@
+import { Heap } from '../../base/collections/heap.js';
+import type { Task } from '../../base/contract/task.js';
+
+/** A heap of tasks from which any task can be removed. */
+export class TaskHeap extends Heap<Task> {
+  constructor(before: (a: Task, b: Task) => boolean) {
+    super(before, (task, at) => {
+      task.place = at;
+    });
+  }
+
+  /** Takes the first task. */
+  take(): Task | undefined {
+    return this.pop();
+  }
+
+  /** Returns false if the task is not in this heap. */
+  remove(task: Task): boolean {
+    if (this.at(task.place) !== task) return false;
+    this.removeAt(task.place);
+    return true;
+  }
+}

@@ -1,0 +1,255 @@
+import type { LeaseId } from '../../base/contract/task.js';
+import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
+import { decodeError } from '../../base/wire/decode-error.js';
+import { nextTurn } from '../next-turn.js';
+import type { drainOn as drainOnInNode } from '../node/drain-on-signal.js';
+import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
+import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
+import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
+import type { closestName as nearestInNode, optionHint as optionHintInNode } from '../node/option-hints.js';
+import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
+import type { carriers as carriersInNode } from '../node/worker-isolation.js';
+import type {
+  LocalPort,
+  OpenChannels,
+  RawThread,
+  Signals,
+  ThreadEvents,
+  ThreadOptions,
+  WorkerSource,
+} from '../platform-types.js';
+import { postWithTransfer } from '../post-with-transfer.js';
+import { type Notice, noticeOf, POOL_HELLO } from '../thread-notices.js';
+import { warnOnce } from './console-warnings.js';
+
+interface ErrorEvent {
+  readonly data: unknown;
+  readonly message?: string;
+  readonly filename?: string;
+  readonly lineno?: number;
+  preventDefault(): void;
+}
+interface BrowserWorker {
+  postMessage(data: unknown, transfer?: readonly unknown[]): void;
+  addEventListener(type: string, listener: (event: ErrorEvent) => void, options: { signal: AbortSignal }): void;
+  terminate(): void;
+}
+interface BrowserPort {
+  onmessage: ((event: { data: unknown }) => void) | null;
+  onmessageerror: ((event: unknown) => void) | null;
+  postMessage(data: unknown, transfer?: readonly unknown[]): void;
+  close(): void;
+}
+declare const navigator: {
+  readonly hardwareConcurrency?: number;
+  readonly locks?: { request(name: string, options: { signal: AbortSignal }, held: () => void): Promise<void> };
+};
+declare const process: { readonly env: { readonly NODE_ENV?: string } };
+declare const Worker: new (url: URL, options: object) => BrowserWorker;
+
+/** Time between two hails. */
+const HAIL_MS = 100;
+
+/** The URL protocols that a worker file may have. */
+export const workerProtocols: readonly string[] = ['http:', 'https:', 'blob:', 'data:', 'file:'];
+
+/** Default number of workers: the number of processors that the browser reports, or else 4. */
+export const defaultSize = (): number => navigator.hardwareConcurrency ?? 4;
+
+/** Whether the bundler has set `NODE_ENV` to something other than production. False without a bundler. */
+export const isDevelopment = (): boolean => {
+  try {
+    // Bundlers replace exactly this expression.
+    return process.env.NODE_ENV !== 'production';
+  } catch {
+    return false;
+  }
+};
+
+/** Does nothing: browsers have no async context. */
+export const captureContext = (): (<R>(work: () => R) => R) => (work) => work();
+
+/** Milliseconds since a fixed moment, with fractions. */
+export const now = (): number => performance.now();
+
+/** Origin of `now`, in ms of a clock that all threads share. Threads use it to convert each other's times. */
+export const clockOrigin = (): number => performance.timeOrigin;
+
+/** Runs `work` after `ms`. Returns a function that cancels it. */
+export const background = (work: () => void, ms: number): (() => void) => {
+  const timer = setTimeout(work, ms);
+  return () => clearTimeout(timer);
+};
+
+/** Calls back once all messages and events that have arrived are handled. */
+export const afterPendingEvents = (then: () => void): void => void nextTurn(() => nextTurn(then));
+
+/** Calls back at once: browsers do not load worker files in a thread pool of the process. */
+export const afterThreadPoolWork = (then: () => void): void => then();
+
+export { warn, warnOnce } from './console-warnings.js';
+
+/** How `bundleWorkers` marks the URL of a file that webpack or Rspack made: `type` is `undefined` if the file is no ES module. */
+interface UrlOfBundle extends URL {
+  readonly type?: 'module' | undefined;
+}
+
+export function startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
+  const worker =
+    source.kind === 'factory'
+      ? checkedWorker(source.create())
+      : new Worker(source.url, { type: 'module', ...(source.url as UrlOfBundle), name: options.name });
+  const lockRequest = new AbortController();
+  // The worker may belong to the user, so all listeners are removed at the end.
+  const listeners = new AbortController();
+  const { signal } = listeners;
+  let isEnding = false;
+  let isOver = false;
+  let messages = 0;
+  // The hail is repeated, because a worker with a top-level await misses messages until it listens.
+  let hailTimer: ReturnType<typeof setTimeout> | undefined;
+  const hail = (): void => {
+    worker.postMessage(POOL_HELLO);
+    hailTimer = setTimeout(hail, HAIL_MS);
+  };
+  hail();
+  const over = (running?: readonly LeaseId[]): void => {
+    if (isOver) return;
+    isOver = true;
+    clearTimeout(hailTimer);
+    lockRequest.abort();
+    listeners.abort();
+    events.exit(undefined, running);
+  };
+  // Whatever a worker has sent is in this thread when its lock is released, but Firefox delivers only one message in each turn.
+  const overWhenQuiet = (): void => {
+    const before = messages;
+    afterPendingEvents(() => (messages === before ? over() : overWhenQuiet()));
+  };
+  const gone = (): void => {
+    if (!isEnding) overWhenQuiet();
+    isEnding = true;
+  };
+  const terminate = async (): Promise<void> => {
+    worker.terminate();
+    gone();
+  };
+  const fail = (error: unknown): void => {
+    if (isEnding) return;
+    events.error(error);
+    void terminate();
+  };
+  const handleNotice = (notice: Exclude<Notice, { type: 'control' }>): void => {
+    if (notice.type === 'alive') {
+      if (!isEnding) navigator.locks?.request(notice.lock, { signal: lockRequest.signal }, gone).catch(() => undefined);
+      return;
+    }
+    // The worker has sent this after everything else.
+    if (notice.type === 'died') events.error(decodeError(notice.error));
+    over(notice.running);
+  };
+  worker.addEventListener(
+    'message',
+    ({ data }) => {
+      const notice = noticeOf(data);
+      // Any notice answers the hail.
+      if (notice) clearTimeout(hailTimer);
+      if (notice && notice.type !== 'control') handleNotice(notice);
+      else events.message(data);
+    },
+    { signal },
+  );
+  worker.addEventListener('messageerror', () => fail(new Error('a message could not be read')), { signal });
+  worker.addEventListener(
+    'error',
+    (event) => {
+      event.preventDefault();
+      fail(new Error(describeErrorEvent(event)));
+    },
+    { signal },
+  );
+  return {
+    post: (data, transfer) => worker.postMessage(data, transfer ?? []),
+    terminate,
+    keepProcessAlive: () => undefined,
+    hear(message) {
+      messages++;
+      const notice = noticeOf(message);
+      if (notice && notice.type !== 'control') handleNotice(notice);
+      return notice !== undefined;
+    },
+  };
+}
+
+export function openChannel(
+  receive: (frame: unknown) => void,
+  unreadable: (error: unknown) => void,
+): { local: LocalPort; remote: object } {
+  const { port1, port2 } = new MessageChannel() as unknown as { port1: BrowserPort; port2: BrowserPort };
+  port1.onmessage = (event) => receive(event.data);
+  port1.onmessageerror = () => unreadable(new Error('a frame could not be read'));
+  return {
+    remote: port2,
+    local: {
+      post: (frame, transfer) => postWithTransfer(port1, frame, transfer, warnOnce),
+      drain: () => undefined,
+      keepProcessAlive: () => undefined,
+      close: () => port1.close(),
+    },
+  };
+}
+
+function checkedWorker(worker: unknown): BrowserWorker {
+  if (typeof (worker as BrowserWorker | undefined)?.postMessage === 'function') return worker as BrowserWorker;
+  terminateStrayWorker(worker);
+  throw new TypeError('the worker factory must return a Worker');
+}
+
+/** Describes an error event of a thread that could not report the error itself. Browsers give no message if the file is missing or not a script. */
+function describeErrorEvent({ message, filename, lineno }: ErrorEvent): string {
+  if (!message)
+    return 'the worker file could not be loaded: missing, of another origin, no JavaScript, or forbidden by the CSP';
+  return filename ? `${message} (${filename}:${lineno})` : message;
+}
+
+/** Browsers run no native calls in workers, so a worker can always be ended by force. */
+export const lingeringThreads: typeof lingeringThreadsInNode | undefined = undefined;
+
+/** What workers print appears in the console of the browser. */
+export const openLogs: typeof openLogsInNode | undefined = undefined;
+
+/** Browsers have no processes. */
+export const carriers: typeof carriersInNode | undefined = undefined;
+
+/** Browsers have no diagnostics channels. */
+export const channels: OpenChannels | undefined = undefined;
+
+/** Browsers have no signals. */
+export const signals: Signals | undefined = undefined;
+
+/** Does nothing: browsers have no signals on which to drain a pool. */
+export const drainOn: typeof drainOnInNode = () => () => undefined;
+
+/** Does nothing: browsers have no process that an uncaught error could end. */
+export const expectUncaught =
+  (_error: object): (() => void) =>
+  () =>
+    undefined;
+
+/** Suggests no names, so that pages do not load code that only helps with typing errors. */
+export const closestName: typeof nearestInNode = () => undefined;
+
+/** Gives no hints, for the same reason. */
+export const optionHint: typeof optionHintInNode = () => undefined;
+
+/** Refuses no option: those that browsers do not have are ignored, so that one program can run everywhere. */
+export const whyUnsupported: typeof whyUnsupportedInNode = () => undefined;
+
+/** Does nothing: browsers do not limit the memory of a worker. */
+export const warnOfLowerLimit: typeof warnOfLowerLimitInNode = () => undefined;
+
+/** Says nothing: development servers give a changed worker file another URL. */
+export const fileVersion = (_url: URL): number | undefined => undefined;
+
+/** A page never spins. */
+export const createSpinWait = (_ms?: number): undefined => undefined;

@@ -1,0 +1,79 @@
+import { type Channel, channel } from 'node:diagnostics_channel';
+import type { Observer } from '../../base/contract/pool-observer.js';
+import type { FeedId, Task } from '../../base/contract/task.js';
+
+const start: Channel = channel('rearguard:task:start');
+const end: Channel = channel('rearguard:task:end');
+const failed: Channel = channel('rearguard:task:failed');
+const retry: Channel = channel('rearguard:task:retry');
+const cancelled: Channel = channel('rearguard:task:cancelled');
+const ready: Channel = channel('rearguard:worker:ready');
+const lost: Channel = channel('rearguard:worker:lost');
+const stopped: Channel = channel('rearguard:worker:stopped');
+const phases: Channel = channel('rearguard:pool:phase');
+
+/** Publishes the events of a pool on `node:diagnostics_channel`, in the async context in which the pool was opened. Without subscribers, a batch costs only one check. */
+export function channels(pool: string, inContext: (work: () => void) => void): Observer {
+  /** The last attempt of each task for which a start was published. */
+  const publishedStarts = new WeakMap<Task, number>();
+  let solvers: ReadonlyMap<FeedId, string> | undefined;
+  const describeTask = ({ id, index, value, feed }: Task) => {
+    const solver = solvers?.get(feed);
+    return { pool, taskId: id, index, task: value, ...(solver && { solver }) };
+  };
+  return {
+    attached(ofFeeds) {
+      solvers = ofFeeds;
+    },
+    get wantsTimes() {
+      return end.hasSubscribers;
+    },
+    started(workerId, tasks, at) {
+      if (!start.hasSubscribers) return;
+      inContext(() => {
+        for (const task of tasks) {
+          const attempt = task.attempts + 1;
+          // The task was handed out before and came back without being begun.
+          if (publishedStarts.get(task) === attempt) continue;
+          publishedStarts.set(task, attempt);
+          start.publish({ ...describeTask(task), workerId, attempt, queuedMs: at - task.queuedAt });
+        }
+      });
+    },
+    done(workerId, tasks, times) {
+      if (!end.hasSubscribers) return;
+      inContext(() => {
+        for (const [i, task] of tasks.entries()) {
+          const ranMs = typeof times === 'number' ? times : (times[i] as number);
+          end.publish({ ...describeTask(task), workerId, attempt: task.attempts + 1, ranMs });
+        }
+      });
+    },
+    failed(task, { workerId, attempt, ranMs, error }) {
+      if (failed.hasSubscribers)
+        inContext(() => failed.publish({ ...describeTask(task), workerId, attempt, ranMs, error }));
+    },
+    retried(task, { workerId, attempt, ranMs, error }, afterMs) {
+      if (retry.hasSubscribers)
+        inContext(() => retry.publish({ ...describeTask(task), workerId, attempt, ranMs, error, afterMs }));
+    },
+    cancelled(tasks, reason) {
+      if (!cancelled.hasSubscribers) return;
+      inContext(() => {
+        for (const task of tasks) cancelled.publish({ ...describeTask(task), reason });
+      });
+    },
+    workerReady(workerId) {
+      if (ready.hasSubscribers) inContext(() => ready.publish({ pool, workerId }));
+    },
+    workerLost(workerId, { reason, exitCode, cause }) {
+      if (lost.hasSubscribers) inContext(() => lost.publish({ pool, workerId, reason, exitCode, error: cause }));
+    },
+    workerStopped(workerId) {
+      if (stopped.hasSubscribers) inContext(() => stopped.publish({ pool, workerId }));
+    },
+    phase(phase) {
+      if (phases.hasSubscribers) inContext(() => phases.publish({ pool, phase }));
+    },
+  };
+}

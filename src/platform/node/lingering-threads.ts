@@ -1,0 +1,87 @@
+import type { SchedulerLike, Subscription } from 'rxjs';
+import type { WorkerId } from '../../base/contract/task.js';
+import type { LingeringThreads, ThreadEnding } from '../platform-types.js';
+import { warnOnce } from './process-warnings.js';
+
+export interface LingeringConfig {
+  /** Milliseconds that a thread may linger. Then it is ended by force. 0: none lingers. */
+  readonly timeout: number;
+  /** Number of threads that may linger at the same time. */
+  readonly max: number;
+  readonly clock: SchedulerLike;
+}
+
+interface PoolOfThreads {
+  readonly isolation: 'thread' | 'process';
+  readonly lingerTimeout: number;
+  readonly size: { readonly max: number };
+  readonly recycle: { readonly overlap: boolean };
+}
+
+/** Creates the lingering threads of a pool with these options. Undefined for processes, which can be ended at any time. */
+export function lingeringThreads(
+  { isolation, lingerTimeout: timeout, size, recycle }: PoolOfThreads,
+  clock: SchedulerLike,
+): LingeringThreads | undefined {
+  if (isolation === 'process') return undefined;
+  // Without overlap, a worker must have ended before the next one starts.
+  return new NodeLingeringThreads({ timeout, max: recycle.overlap ? size.max : 0, clock });
+}
+
+/** Milliseconds in which a thread that is ended by force is gone, if no native call holds it up. Also the time between two looks for room. */
+const FORCE_MS = 100;
+
+/** Milliseconds after which a warning names a thread that still runs. */
+const WARN_MS = 1_000;
+
+export class NodeLingeringThreads implements LingeringThreads {
+  private readonly lingering = new Set<WorkerId>();
+  private changed: () => void = () => undefined;
+  private mayLetGo: (worker: WorkerId) => boolean;
+  private readonly config: LingeringConfig;
+
+  constructor(config: LingeringConfig) {
+    this.config = config;
+    this.mayLetGo = () => this.count < config.max;
+  }
+
+  get count(): number {
+    return this.lingering.size;
+  }
+
+  connect(...[pool, crew, heldKeys]: Parameters<LingeringThreads['connect']>): void {
+    this.changed = () => pool.changed();
+    this.mayLetGo = (worker) => crew.isStopping || (this.count < this.config.max && !heldKeys(worker));
+  }
+
+  endingOf(worker: WorkerId): ThreadEnding {
+    let timers: Subscription | undefined;
+    return {
+      begin: (thread, { isClosed }, letGo) => {
+        const { timeout, clock } = this.config;
+        const force = (): void => void thread.terminate();
+        if (timeout === 0 || !isClosed) force();
+        if (timeout === 0 || timers) return;
+        const own = clock.schedule(force, timeout);
+        timers = own;
+        own.add(clock.schedule(() => warnOnce('REARGUARD_LINGERING', () => stillRuns(worker)), WARN_MS));
+        const release = (): void => {
+          if (!this.mayLetGo(worker)) return void own.add(clock.schedule(release, FORCE_MS));
+          this.lingering.add(worker);
+          // The end of the process would end the thread by force.
+          thread.keepProcessAlive(true);
+          letGo();
+        };
+        if (isClosed) release();
+        else own.add(clock.schedule(release, FORCE_MS));
+      },
+      over: () => {
+        timers?.unsubscribe();
+        if (this.lingering.delete(worker)) this.changed();
+      },
+    };
+  }
+}
+
+const stillRuns = (worker: WorkerId): string =>
+  `worker ${worker} was told to end, but a native call still runs in it. It ends when the call returns. After lingerTimeout it is ended by force, which can abort the process`;

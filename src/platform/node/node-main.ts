@@ -1,0 +1,84 @@
+import { AsyncResource } from 'node:async_hooks';
+import { stat } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { performance } from 'node:perf_hooks';
+import type { OpenChannels } from '../platform-types.js';
+import { afterMessages } from './after-messages.js';
+import { cpuQuota } from './cpu-quota.js';
+import { channels as openChannels } from './diagnostics-channels.js';
+import { expectedUncaughtErrors } from './expected-uncaught-errors.js';
+
+/** The URL protocols that a worker file may have. */
+export const workerProtocols: readonly string[] = ['file:', 'data:'];
+
+/** Default number of workers: the number of processors that this process may use, including the limit of a container. */
+export const defaultSize = (): number => Math.min(availableParallelism(), cpuQuota() ?? Number.POSITIVE_INFINITY);
+
+/** Whether `NODE_ENV` is not `production`. If the process may not read it, as in Deno without `--allow-env`, it counts as not set. */
+export const isDevelopment = (): boolean => {
+  try {
+    return process.env.NODE_ENV !== 'production';
+  } catch {
+    return true;
+  }
+};
+
+/** Captures the current async context. The returned function runs callbacks in it. `AsyncLocalStorage.snapshot()` does the same, but costs 2.7 kB and 26 µs per call. */
+export function captureContext(): <R>(work: () => R) => R {
+  const context = new AsyncResource('rearguard');
+  return (work) => context.runInAsyncScope(work);
+}
+
+/** Milliseconds since a fixed moment, with fractions. */
+export const now = (): number => performance.now();
+
+/** Runs `work` after `ms`, without keeping the process alive. Returns a function that cancels it. */
+export const background = (work: () => void, ms: number): (() => void) => {
+  const timer = setTimeout(work, ms).unref();
+  return () => clearTimeout(timer);
+};
+
+/** Calls back once all messages and events that have arrived are handled. It waits two turns, in which every port gets its turn. */
+export const afterPendingEvents = (then: () => void): void => {
+  afterMessages(() => afterMessages(then));
+};
+
+/** Calls back when the libuv thread pool has done its earlier work. Node loads worker files in this pool. */
+export const afterThreadPoolWork = (then: () => void): void => stat('.', () => then());
+
+export { clockOrigin } from './clock-origin.js';
+export { fileVersion } from './compiled-file.js';
+export { createSpinWait } from './create-spin-wait.js';
+export { drainOn } from './drain-on-signal.js';
+export { warnOfLowerLimit } from './inspector/heap-limit.js';
+export { lingeringThreads } from './lingering-threads.js';
+export { openLogs } from './logs/worker-logs.js';
+export { closestName, optionHint } from './option-hints.js';
+export { signals } from './process-signals.js';
+export { warn, warnOnce } from './process-warnings.js';
+export { whyUnsupported } from './unsupported-options.js';
+export { carriers } from './worker-isolation.js';
+export { openChannel, startThread } from './worker-threads.js';
+
+/** Publishes the events of a pool on `node:diagnostics_channel`. */
+export const channels: OpenChannels | undefined = openChannels;
+
+/** Registers an error that may stay uncaught because the process was told to end: see `expectedUncaughtErrors`. */
+export const expectUncaught: (error: object) => () => void = expectedUncaughtErrors({
+  listen(heard) {
+    process.on('uncaughtException', heard);
+    return () => process.removeListener('uncaughtException', heard);
+  },
+  hasOthers: () => process.listenerCount('uncaughtException') > 1,
+  rethrow(error) {
+    setImmediate(() => {
+      throw error;
+    });
+  },
+  atExit(work) {
+    process.once('exit', work);
+    return () => process.removeListener('exit', work);
+  },
+  later: background,
+  write: (lines) => void process.stderr.write(`${lines.join('\n')}\n`),
+});

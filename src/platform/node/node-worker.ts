@@ -1,0 +1,189 @@
+import { realpathSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { nextTick } from 'node:process';
+import { setInterval } from 'node:timers';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { getHeapStatistics } from 'node:v8';
+import {
+  getEnvironmentData,
+  isMainThread,
+  type MessagePort,
+  parentPort,
+  resourceLimits,
+  threadId,
+} from 'node:worker_threads';
+import { encodeError } from '../../base/wire/encode-error.js';
+import { type Control, UNREADABLE_FRAME } from '../../base/wire/handshake.js';
+import type { MemoryUse } from '../../base/wire/worker-frames.js';
+import type { WorkerWire } from '../platform-types.js';
+import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
+import { exposeControl, type ParentPort } from '../threads-js/expose-control.js';
+import { afterMessages } from './after-messages.js';
+import { isStartedByPool, MARK } from './pool-thread-mark.js';
+import { isPoolProcess } from './process/pipe-descriptors.js';
+import type { PoolPipe } from './process/pool-pipe.js';
+import { warnOnce } from './process-warnings.js';
+
+/** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
+export const mayBePoolThread = (): boolean =>
+  isMainThread ? isPoolProcess() : isStartedByPool(getEnvironmentData(MARK), threadId);
+
+/**
+ * Runs `work` in a thread that a pool started.
+ *
+ * @param isOwn - whether the entry file made the call. If not, `work` waits until that file is loaded, because it may still make its own call after a top-level await.
+ */
+export function whenStartedByPool(work: () => void, isOwn: boolean): void {
+  const [, entry] = process.argv;
+  if (isOwn || !entry || !isAbsolute(entry)) return work();
+  // This import only waits for the file, which is already loading. If it fails, the thread fails as well.
+  import(/* webpackIgnore: true */ /* @vite-ignore */ pathToFileURL(entry).href).then(work, work);
+}
+
+/** Whether this is the file that the thread was started with. */
+export function isEntry(file: string): boolean {
+  const [, entry] = process.argv;
+  if (!entry || !file) return false;
+  try {
+    const path = file.startsWith('file:') ? fileURLToPath(file) : file;
+    return path === entry || path === realpathSync(entry);
+  } catch {
+    return false;
+  }
+}
+
+export { clockOrigin } from './clock-origin.js';
+
+/** Milliseconds, with fractions. It uses the imported `performance`, because the global is looked up on each use. */
+export const now = (): number => performance.now();
+
+const MIB = 2 ** 20;
+
+/** What this worker uses. The heap is that of this thread alone. */
+export function memory(): MemoryUse | undefined {
+  const heapMb = getHeapStatistics().used_heap_size / MIB;
+  return isMainThread ? { heapMb, rssMb: process.memoryUsage.rss() / MIB } : { heapMb };
+}
+
+/**
+ * How large the old generation of this thread may grow, in MiB. `resourceLimits` repeats what was asked for, even if flags of the process have set another limit.
+ */
+export function heapLimitMb(): number | undefined {
+  const { maxYoungGenerationSizeMb: youngMb } = resourceLimits;
+  return youngMb && getHeapStatistics().heap_size_limit / MIB - youngMb;
+}
+
+/** Runs `work` after the messages that have arrived. */
+export const later: (work: () => void) => void = afterMessages;
+
+/** Runs `work` when no microtask is left. */
+export const afterMicrotasks = (work: () => void): void => void Promise.resolve().then(() => nextTick(work));
+
+export { createSpinWait } from './create-spin-wait.js';
+
+/** The pipes to the pool, if this is a worker process. */
+let pipe: PoolPipe | undefined;
+
+/** Exposes the control module of this thread. From then on, the main thread learns of each uncaught error. */
+export function expose(control: Control): void {
+  if (isMainThread) return void exposeInProcess(control);
+  const port = parentPort as MessagePort;
+  const parent: ParentPort = {
+    post: (data) => port.postMessage(data),
+    listen: (receive) => void port.on('message', receive),
+  };
+  reportFatalErrors(parent);
+  exposeControl(control, parent);
+}
+
+/** Threads do not load what only a process needs. */
+async function exposeInProcess(control: Control): Promise<void> {
+  const { endReportsAtLoad, PoolPipe } = await import('./process/pool-pipe.js');
+  pipe = new PoolPipe(throwUnreadable);
+  endReportsAtLoad();
+  reportFatalErrors(pipe);
+  exposeControl(control, pipe);
+}
+
+function hasCauseCycle(thrown: unknown): boolean {
+  const seen = new Set<unknown>();
+  for (let error = thrown; error instanceof Error; error = error.cause) {
+    if (seen.has(error)) return true;
+    seen.add(error);
+  }
+  return false;
+}
+
+/**
+ * Sends the error that ends this thread to the main thread. Node sends only a copy: a `DOMException` arrives as `{}`, and
+ * a rejection without an error is reduced to a short text. The behaviour of Node does not change.
+ */
+function reportFatalErrors(parent: ParentPort): void {
+  let rejected: unknown;
+  // A listener would mark the rejection as handled, so `emit` is wrapped instead.
+  const { emit } = process;
+  process.emit = function (this: NodeJS.Process, ...event: [string, unknown]) {
+    if (event[0] === 'unhandledRejection') rejected = event[1];
+    return Reflect.apply(emit, this, event) as boolean;
+  } as typeof emit;
+  process.on('uncaughtExceptionMonitor', (error) => {
+    const isWrapped = (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_UNHANDLED_REJECTION';
+    const thrown = isWrapped ? rejected : error;
+    // Node does not get over sending an error with a cycle, and the thread would never end. A process would print its error, which the pool reports.
+    const isFatal = process.listenerCount('uncaughtException') === 0 && (isMainThread || hasCauseCycle(thrown));
+    parent.post({ rearguard: { type: 'died', error: encodeError(thrown), isFatal } });
+    if (isFatal) process.exit(1);
+  });
+}
+
+/** An unreadable frame can never be answered, so the worker fails instead of leaving its task waiting. */
+function throwUnreadable(cause: unknown): never {
+  throw Object.assign(new Error('a message cannot be read', { cause }), { code: UNREADABLE_FRAME });
+}
+
+export function listen<Down, Up>(port: unknown, receive: (frame: Down) => void): WorkerWire<Up> {
+  if (pipe) return pipe.open(receive as (frame: unknown) => void);
+  const own = port as MessagePort;
+  own.on('message', receive);
+  own.on('messageerror', throwUnreadable);
+  return {
+    post: (frame, transfer) => postWithTransfer(own as TransferPort, frame, transfer, warnOnce),
+    close: () => own.close(),
+    unref: () => own.unref(),
+  };
+}
+
+export { captureOutput } from './logs/capture-output.js';
+
+/** Time between two looks at what keeps a thread alive, in ms. */
+const LOOK_MS = 20;
+
+type Wire = Pick<WorkerWire<never>, 'close' | 'unref'>;
+
+/** Lets the thread, including native add-ons, end by itself. If user code keeps it alive, it exits after a short time. */
+export const leave = (wire: Wire): void => endWithoutNativeCalls(wire, 0);
+
+/** Does the same when a thread was not told to stop in order. The exit code is that of a terminated thread. It never ends the process. */
+export const exit = (wire: Wire): void => endWithoutNativeCalls(wire, 1);
+
+/**
+ * Ends this thread, but not during a native call, because that would abort the whole process with many add-ons.
+ *
+ * Node lists the timers and connections that keep a thread alive, but no native calls. So a thread that lives without any of the first is in the
+ * middle of a native call. It closes its port, by which the pool knows that it need not wait. A process can simply exit.
+ */
+function endWithoutNativeCalls(wire: Wire, exitCode: number): void {
+  if (isMainThread && !pipe) return wire.close();
+  const { bun, deno } = process.versions;
+  const isNode = !bun && !deno;
+  // To close a port makes Node compile the code for its event, which delays the end of the thread.
+  // In Deno, `parentPort` has no close().
+  for (const port of [parentPort, wire]) port?.[isNode ? 'unref' : 'close']?.();
+  process.exitCode = exitCode;
+  // The timer does not keep the thread alive, so it fires only if something else does.
+  setInterval(() => {
+    if (isMainThread || !isNode || process.getActiveResourcesInfo().length > 0) process.exit();
+    wire.close();
+  }, LOOK_MS).unref();
+}

@@ -1,0 +1,148 @@
+import { closeSync, readSync, writeSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
+import type { LeaseId } from '../../../base/contract/task.js';
+import {
+  ABORTED,
+  CELLS,
+  type LeaseBlock,
+  type LeaseFile,
+  lengthOfBlock,
+  markAborted,
+  type RunningLease,
+  runningLeases,
+  tagOf,
+} from '../../../base/wire/shared-lease-state.js';
+import {
+  OUTBOX_BYTES,
+  OUTBOX_STATE,
+  REVOCATIONS,
+  SHARED_CELLS,
+  type SharedMemory,
+} from '../../../base/wire/shared-memory.js';
+import { openUnnamedFile } from './open-unnamed-file.js';
+
+/** Time between two looks at the aborted leases, in ms: a look takes a microsecond. */
+const LOOK_MS = 0.05;
+
+/**
+ * A copy of the file that stands for shared memory. It holds the aborted leases, the lease block, the cells and the
+ * outbox. What the worker changes before each task is adjacent, so that one write does for it.
+ */
+class FileCopy {
+  readonly block: LeaseBlock;
+  readonly outbox: Uint8Array;
+  protected readonly aborted: LeaseBlock;
+  protected readonly cells: Int32Array;
+  protected readonly bytes: Uint8Array;
+  /** Where the cells of the link begin. */
+  protected readonly endOfWorkerCells: number;
+  protected fd = -1;
+
+  constructor(places: number) {
+    const length = lengthOfBlock(places);
+    const buffer = new ArrayBuffer(4 * (2 * length + SHARED_CELLS) + OUTBOX_BYTES);
+    this.bytes = new Uint8Array(buffer);
+    this.aborted = new Int32Array(buffer, 0, length);
+    this.block = new Int32Array(buffer, 4 * length, length);
+    this.cells = new Int32Array(buffer, 8 * length, SHARED_CELLS);
+    this.outbox = new Uint8Array(buffer, buffer.byteLength - OUTBOX_BYTES);
+    this.endOfWorkerCells = this.cells.byteOffset + 4 * REVOCATIONS;
+  }
+
+  copyOutbox(length: number): Uint8Array {
+    this.read(this.outbox.byteOffset, length);
+    return this.outbox.slice(0, length);
+  }
+
+  publish(from: number, state: number): void {
+    this.write(this.outbox.byteOffset + from, (state & OUTBOX_BYTES) - from);
+    this.cells[OUTBOX_STATE] = state;
+  }
+
+  protected readCell(cell: number): number {
+    this.read(this.cells.byteOffset + 4 * cell, 4);
+    return this.cells[cell] as number;
+  }
+
+  protected read(at: number, length: number): void {
+    if (this.fd >= 0) readSync(this.fd, this.bytes, at, length, at);
+  }
+
+  protected write(at: number, length: number): void {
+    if (this.fd >= 0) writeSync(this.fd, this.bytes, at, length, at);
+  }
+}
+
+/** The worker's side of a lease file. */
+export class WorkerLeaseFile extends FileCopy implements LeaseFile {
+  private lookedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(fd: number, places: number) {
+    super(places);
+    this.fd = fd;
+  }
+
+  load(cell: number): number {
+    this.save();
+    return this.readCell(cell);
+  }
+
+  store(cell: number, value: number): void {
+    this.cells[cell] = value;
+  }
+
+  save(): void {
+    this.write(this.block.byteOffset, this.endOfWorkerCells - this.block.byteOffset);
+  }
+
+  isAborted(place: number, lease: LeaseId): boolean {
+    const now = performance.now();
+    if (now - this.lookedAt >= LOOK_MS) {
+      this.lookedAt = now;
+      this.read(0, this.aborted.byteLength);
+    }
+    return this.aborted[place * CELLS + ABORTED] === tagOf(lease);
+  }
+}
+
+/** The link's side of a lease file. It outlives the worker. */
+export class LinkLeaseFile extends FileCopy implements SharedMemory {
+  get isOpen(): boolean {
+    return this.fd >= 0;
+  }
+
+  /** Makes the file. Returns its descriptor, for the worker. */
+  open(): number {
+    this.fd = openUnnamedFile(this.bytes.length);
+    return this.fd;
+  }
+
+  load(cell: number): number {
+    return this.readCell(cell);
+  }
+
+  store(cell: number, value: number): void {
+    this.cells[cell] = value;
+    this.write(this.cells.byteOffset + 4 * cell, 4);
+  }
+
+  running(): RunningLease[] {
+    this.read(this.block.byteOffset, this.block.byteLength);
+    return runningLeases(this.block) as RunningLease[];
+  }
+
+  abort(leases?: readonly LeaseId[]): void {
+    const { aborted, block } = this;
+    this.read(block.byteOffset, block.byteLength);
+    for (let at = 0; at < block.length; at += CELLS) aborted[at] = block[at] as number;
+    markAborted(aborted, leases);
+    this.write(0, aborted.byteLength);
+  }
+
+  /** Reads the file once more. The copy stays. */
+  close(): void {
+    this.read(0, this.bytes.length);
+    closeSync(this.fd);
+    this.fd = -1;
+  }
+}

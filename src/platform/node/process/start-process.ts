@@ -1,0 +1,225 @@
+import type { Buffer } from 'node:buffer';
+import type { ChildProcess } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import process from 'node:process';
+import type { Readable, Writable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
+import type { ResourceLimits } from '../../../base/contract/pool-options.js';
+import { decodeError } from '../../../base/wire/decode-error.js';
+import type {
+  Killed,
+  LocalPort,
+  RawThread,
+  ThreadEvents,
+  ThreadOptions,
+  WorkerCarrier,
+  WorkerSource,
+} from '../../platform-types.js';
+import { SpinWait } from '../../spin-wait.js';
+import { noticeOf } from '../../thread-notices.js';
+import { afterMessages } from '../after-messages.js';
+import { compiledFile } from '../compiled-file.js';
+import { MessageReader, toBytes } from './frame-bytes.js';
+import { LinkLeaseFile } from './lease-file.js';
+import { MessageFile, openMessageFile } from './message-file.js';
+import { DOWN, LIFELINE, UP } from './pipe-descriptors.js';
+import { preloadFlags } from './preload.js';
+
+/** How long this thread may stay awake for an answer, in ms. To wake it takes longer than a short call. */
+const SPIN_MS = 0.05;
+
+/** Time that a worker process may live on after it has closed its pipe to the pool, in ms. */
+const CLOSED_MS = 500;
+
+/** Prepares a worker process, which starts when its link asks for a thread. */
+export const openProcess = (places: number): WorkerCarrier => new WorkerProcess(places);
+
+class WorkerProcess implements WorkerCarrier {
+  readonly leaseFile: LinkLeaseFile;
+  /** Carries large messages. Undefined if the machine has no files in memory. */
+  private messageFile: MessageFile | undefined;
+  /** Undefined unless it has started. */
+  private child: ChildProcess | undefined;
+  private frame: (message: unknown) => void = () => undefined;
+  private unreadable: (error: unknown) => void = () => undefined;
+  /** Keeps this thread awake for the answer of a single call, if it is likely to come soon. */
+  private readonly spinWait = new SpinWait(SPIN_MS, () => performance.now(), afterMessages);
+  /** What the process reported before it died of it. */
+  private fatal: { readonly error: unknown } | undefined;
+
+  constructor(places: number) {
+    this.leaseFile = new LinkLeaseFile(places);
+  }
+
+  openChannel(
+    frame: (message: unknown) => void,
+    unreadable: (error: unknown) => void,
+  ): { local: LocalPort; remote: object } {
+    this.frame = frame;
+    this.unreadable = unreadable;
+    const local: LocalPort = {
+      // What would be moved to a thread is copied.
+      post: (message) => {
+        this.post(message);
+        this.spinWait.becameIdle(performance.now());
+      },
+      // All messages arrive before the end is reported.
+      drain: () => undefined,
+      keepProcessAlive: () => undefined,
+      close: () => undefined,
+    };
+    // There is no port to hand over: frames and notices share the pipes.
+    return { local, remote: {} };
+  }
+
+  startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
+    const leases = this.leaseFile.open();
+    const messages = openMessageFile();
+    this.messageFile = messages === undefined ? undefined : new MessageFile(messages, 'pool');
+    let child: ChildProcess;
+    try {
+      child = start(source, options, [leases, messages ?? 'ignore']);
+    } catch (error) {
+      this.closeFiles();
+      throw error;
+    }
+    // Without one, it has no pipes either, and cannot be used.
+    if (child.pid !== undefined) this.child = child;
+    this.listen(child, options, events);
+    const { logs, worker } = options;
+    return {
+      hear: this.child && worker !== undefined ? logs?.takeOver(worker, child) : undefined,
+      post: (message) => this.post(message),
+      async terminate() {
+        child.kill('SIGKILL');
+      },
+      keepProcessAlive: (keeps) => {
+        if (!this.child) return;
+        const call = keeps ? 'ref' : 'unref';
+        child[call]();
+        for (const pipe of child.stdio) if (!pipe?.destroyed) (pipe as unknown as NodeJS.RefCounted | null)?.[call]();
+      },
+    };
+  }
+
+  private closeFiles(): void {
+    this.leaseFile.close();
+    this.messageFile?.close();
+  }
+
+  private post(message: unknown): void {
+    const bytes = toBytes(message, this.messageFile);
+    const down = this.child?.stdio[DOWN] as Writable | undefined;
+    if (down?.writable) down.write(bytes);
+  }
+
+  private listen(child: ChildProcess, options: ThreadOptions, events: ThreadEvents): void {
+    let end: { readonly code: number | null; readonly signal: NodeJS.Signals | null } | undefined;
+    let timer: NodeJS.Timeout | undefined;
+    let hasClosed = false;
+    const finish = (): void => {
+      if (!end || !this.leaseFile.isOpen) return;
+      clearTimeout(timer);
+      this.closeFiles();
+      // Another process may still hold them open.
+      for (const pipe of this.child?.stdio ?? []) pipe?.destroy();
+      if (this.fatal) events.error(this.fatal.error);
+      const killed = killedBy(end.signal);
+      events.exit(end.code ?? undefined, undefined, killed && hasClosed ? { ...killed, what: CLOSED } : killed);
+    };
+    child.on('error', (error) => {
+      // It did not start, so there is no `exit`.
+      if (this.child) return;
+      // Node says that its own program is missing.
+      const { cwd } = options;
+      const isMissing = cwd !== undefined && !existsSync(cwd);
+      this.fatal = { error: isMissing ? new Error(`there is no folder ${cwd} (cwd)`, { cause: error }) : error };
+      end = { code: null, signal: null };
+      finish();
+    });
+    if (!this.child) return;
+    const up = child.stdio[UP] as Readable;
+    const reader = new MessageReader(
+      (message) => {
+        const notice = noticeOf(message);
+        if (!notice) {
+          this.spinWait.gotWork(performance.now());
+          this.frame(message);
+        } else if (notice.type !== 'died') events.message(message);
+        else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
+      },
+      (error) => this.unreadable(error),
+      this.messageFile,
+    );
+    up.on('data', (chunk: Buffer) => reader.push(chunk));
+    // A pipe to a process that has ended can fail. Its end is reported in another way.
+    for (const fd of [DOWN, UP, LIFELINE]) child.stdio[fd]?.on('error', () => undefined);
+
+    child.once('exit', (code, signal) => {
+      end = { code, signal };
+      clearTimeout(timer);
+      // A process that the worker has started may hold a pipe open.
+      timer = setTimeout(finish, CLOSED_MS);
+    });
+    // All that it has sent and printed has arrived.
+    child.once('close', finish);
+    up.once('close', () => {
+      if (end) return;
+      // Without its pipe, the process is of no use.
+      timer = setTimeout(() => {
+        hasClosed = true;
+        child.kill('SIGKILL');
+      }, CLOSED_MS);
+    });
+  }
+}
+
+function start(source: WorkerSource, options: ThreadOptions, files: (number | 'ignore')[]): ChildProcess {
+  if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
+  const { env = process.env, execArgv = inheritedFlags(process.execArgv), resourceLimits, cwd } = options;
+  const output = options.logs ? 'pipe' : 'inherit';
+  const flags = [...execArgv, ...limitFlags(resourceLimits), ...preloadFlags];
+  // Loaded only now, because most pools have no processes.
+  const { spawn } = process.getBuiltinModule('node:child_process');
+  return spawn(process.execPath, [...flags, fileURLToPath(compiledFile(source.url))], {
+    cwd,
+    // The program of Electron is Node only with this variable.
+    env: { ...env, ...(process.versions.electron && { ELECTRON_RUN_AS_NODE: '1' }) },
+    stdio: ['ignore', output, output, 'pipe', 'pipe', 'pipe', ...files],
+    windowsHide: true,
+  });
+}
+
+const CLOSED = 'closed its connection to the pool';
+
+/** What else ends a process with these signals. */
+const HINTS: Partial<Record<NodeJS.Signals, string>> = {
+  SIGABRT: ', as after process.abort() or when its heap is full',
+  SIGKILL: ', as when the memory of the machine or container is full',
+};
+
+const killedBy = (signal: NodeJS.Signals | null): Killed | undefined =>
+  signal ? { signal, what: `was killed by ${signal}${HINTS[signal] ?? ''}` } : undefined;
+
+/** Flags that say what the process of the pool runs and where, or that open a port that it uses. */
+const NOT_INHERITED = /^(-(e|p|pe|i|c)?$|--(eval|print|check|interactive|input-type|inspect|watch|hot|test|cwd)\b)/;
+
+function inheritedFlags(flags: readonly string[]): string[] {
+  let isInherited = true;
+  return flags.filter((flag) => {
+    // A value that follows its flag goes with it.
+    if (flag.startsWith('-')) isInherited = !NOT_INHERITED.test(flag);
+    return isInherited;
+  });
+}
+
+/** The flags of V8 for the limits that a thread gets as an option. */
+function limitFlags(limits: ResourceLimits | undefined): string[] {
+  const { maxOldGenerationSizeMb: oldMb, maxYoungGenerationSizeMb: youngMb, stackSizeMb } = limits ?? {};
+  return [
+    ...(oldMb ? [`--max-old-space-size=${Math.ceil(oldMb)}`] : []),
+    // The young generation has three semi-spaces.
+    ...(youngMb ? [`--max-semi-space-size=${Math.ceil(youngMb / 3)}`] : []),
+    ...(stackSizeMb ? [`--stack-size=${Math.floor(stackSizeMb * 1024)}`] : []),
+  ];
+}

@@ -1,0 +1,36 @@
+import process from 'node:process';
+import type { PoolOptions } from '../../base/contract/pool-options.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import type { OpenCarrier, WorkerSource } from '../platform-types.js';
+import { openProcess } from './process/start-process.js';
+
+/**
+ * Returns how the workers of a pool are carried, if not by threads.
+ *
+ * @throws OptionError: processes cannot run this worker, or an option needs them.
+ */
+export function carriers(
+  worker: WorkerSource,
+  { isolation, cwd, env, recycle }: Pick<PoolOptions, 'isolation' | 'cwd' | 'env' | 'recycle'>,
+): OpenCarrier | undefined {
+  if (isolation !== 'process') {
+    refuseInThreads('cwd', cwd, 'one working directory');
+    refuseInThreads('recycle.aboveRssMb', recycle?.aboveRssMb, 'the memory of one process');
+    const { UV_THREADPOOL_SIZE: size } = env ?? {};
+    // Deno asks for a permission when a variable is read, so read it only if there is something to compare.
+    if (size !== undefined && size !== process.env.UV_THREADPOOL_SIZE) {
+      refuseInThreads('env.UV_THREADPOOL_SIZE', size, 'one thread pool');
+    }
+    return undefined;
+  }
+  if (worker.kind === 'url' && worker.url.protocol === 'file:') return openProcess;
+  throw new OptionError('isolation', isolation, `isolation: 'process' needs a worker file: ${WANTED}`);
+}
+
+function refuseInThreads(option: string, given: unknown, shared: string): void {
+  if (given === undefined) return;
+  const why = `${option} needs isolation: 'process', because all threads of a process share ${shared}`;
+  throw new OptionError(option, given, why);
+}
+
+const WANTED = "give its URL, such as new URL('./solve.worker.js', import.meta.url)";

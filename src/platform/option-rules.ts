@@ -1,0 +1,135 @@
+import { closestName, optionHint } from '#platform';
+import { classNameOf, describeValue } from '../base/errors/describe-value.js';
+import { OptionError } from '../base/errors/error-classes.js';
+
+/** Checks one option and returns its value, or throws an `OptionError`. */
+export type Rule<V> = (given: unknown, option: string) => V;
+
+/** One rule for each option. Options without a rule are unknown. */
+export type Rules<O> = { readonly [K in keyof O]: Rule<O[K]> };
+
+/** `O` with every option present. Options in `Unset` may be `undefined`; all others have their default. */
+export type Checked<O, Unset extends keyof O> = {
+  readonly [K in keyof O]-?: K extends Unset ? O[K] | undefined : Exclude<O[K], undefined>;
+};
+
+/** The error for an invalid value: `size must be a whole number from 1: got -1`. */
+export const refusal = (option: string, given: unknown, wanted: string): OptionError =>
+  new OptionError(option, given, `${option} must be ${wanted}: got ${describeValue(given)}`);
+
+/** Accepts values that pass `test`, which may throw. `wanted` completes the message "size must be …". */
+export const need =
+  <V>(wanted: string, test: (given: never) => unknown): Rule<V> =>
+  (given, option) => {
+    if (test(given as never)) return given as V;
+    throw refusal(option, given, wanted);
+  };
+
+/** Returns `fallback` if the option is `undefined`; otherwise applies `rule`. */
+export const or =
+  <V, D = undefined>(rule: Rule<V>, fallback?: D): Rule<V | D> =>
+  (given, option) =>
+    given === undefined ? (fallback as D) : rule(given, option);
+
+/** One of these words. */
+export const oneOf = <V extends string>(...words: V[]): Rule<V> =>
+  need(`one of ${words.join(', ')}`, (given) => words.includes(given));
+
+export const isWhole = (given: unknown, from: number): given is number =>
+  Number.isSafeInteger(given) && (given as number) >= from;
+
+/** A whole number, at least `from`. */
+export const whole = (from: number): Rule<number> =>
+  need(`a whole number from ${from}`, (given) => isWhole(given, from));
+
+export const byteCount: Rule<number> = need(
+  'a whole number of bytes from 1, or Infinity',
+  (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
+);
+
+// A longer delay overflows the 32 bits of a timer, which then fires at once.
+export const LONGEST_MS: number = 2 ** 31 - 1;
+
+/** Whether this is a time that a timer can wait, including 0. */
+export const isDuration = (given: unknown): given is number =>
+  typeof given === 'number' && given >= 0 && given <= LONGEST_MS;
+
+/** A time above 0 that a timer can wait. */
+export const milliseconds: Rule<number> = need(
+  `a number of milliseconds above 0, up to ${LONGEST_MS}`,
+  (given) => typeof given === 'number' && given > 0 && given <= LONGEST_MS,
+);
+
+/** A time that a timer can wait, including 0. */
+export const nonNegativeMs: Rule<number> = need(`a number of milliseconds from 0, up to ${LONGEST_MS}`, isDuration);
+
+/** A function. Its parameters are not checked. */
+export const callable = <F>(): Rule<F> => need('a function', (given) => typeof given === 'function');
+
+export const text: Rule<string> = need('a string', (given) => typeof given === 'string');
+
+/** A size in MiB, or undefined. */
+export const megabytes: Rule<number | undefined> = or(
+  need('a number above 0', (given) => Number.isFinite(given) && given > 0),
+);
+
+export const flag: Rule<boolean> = need('true or false', (given) => typeof given === 'boolean');
+
+export const isRecord = (given: unknown): given is object =>
+  typeof given === 'object' && given !== null && !Array.isArray(given);
+
+/**
+ * Runs a check on a value that may be a proxy or have getters. Turns any error that these throw into an `OptionError`.
+ */
+export function reading<V>(option: string, given: unknown, check: () => V): V {
+  try {
+    return check();
+  } catch (error) {
+    throw error instanceof OptionError ? error : new OptionError(option, given, `${option} cannot be read`);
+  }
+}
+
+function unknownOption(name: string, given: unknown, prefix: string, allowed: string[]): OptionError {
+  const near = closestName(name, allowed);
+  const moved = prefix === '' ? optionHint(name, allowed, near) : undefined;
+  const known = near === undefined ? `allowed are ${allowed.join(', ')}` : `did you mean "${prefix}${near}"?`;
+  const hint = moved ?? known;
+  return new OptionError(prefix + name, given, `unknown option ${describeValue(prefix + name)}: ${hint}`);
+}
+
+/** Whether this is an object of a class that has none of these options: an AbortSignal, for example. A Map has a `size`, but it is no option. */
+const isForeign = (given: object, allowed: string[]): boolean =>
+  classNameOf(given) !== undefined && (Symbol.iterator in given || !allowed.some((name) => name in given));
+
+/**
+ * Checks an object of options. Refuses names without a rule, and reads each option only once.
+ *
+ * @param given - `undefined` means no options
+ * @param option - name of the object in messages
+ * @param prefix - precedes the names of its options in messages, such as `size.`
+ * @throws OptionError: not an object of options, an unknown name, an invalid value, or a value that cannot be read
+ */
+export function checkAll<O>(given: unknown, rules: Rules<O>, option = 'options', prefix = ''): O {
+  return reading(option, given, () => {
+    const options = given === undefined ? {} : given;
+    if (!isRecord(options)) throw refusal(option, given, 'an object');
+    const allowed = Object.keys(rules);
+    for (const name of Object.keys(options)) {
+      if (!allowed.includes(name)) throw unknownOption(name, Reflect.get(options, name), prefix, allowed);
+    }
+    if (isForeign(options, allowed)) {
+      throw refusal(option, given, `an object with any of ${allowed.join(', ')}`);
+    }
+    const check = (name: string) => {
+      const value = Reflect.get(options, name);
+      return reading(prefix + name, value, () => rules[name as keyof O](value, prefix + name));
+    };
+    return Object.fromEntries(allowed.map((name) => [name, reading(prefix + name, options, () => check(name))])) as O;
+  });
+}
+
+/** An object with options of its own. */
+export const nested =
+  <O>(rules: Rules<O>): Rule<O> =>
+  (given, option) =>
+    checkAll(given, rules, option, `${option}.`);

@@ -1,0 +1,170 @@
+import type { LogLine } from '../base/contract/log-line.js';
+import type { Observer } from '../base/contract/pool-observer.js';
+import type { ResourceLimits } from '../base/contract/pool-options.js';
+import type { LeaseId, WorkerId } from '../base/contract/task.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import type { WorkerInit } from '../base/wire/handshake.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { SharedMemory } from '../base/wire/shared-memory.js';
+
+/** How to start a worker. */
+export type WorkerSource =
+  { readonly kind: 'url'; readonly url: URL } | { readonly kind: 'factory'; readonly create: () => unknown };
+
+/** Options for a thread that the platform starts from a URL. */
+export interface ThreadOptions {
+  readonly name: string;
+  readonly resourceLimits?: ResourceLimits | undefined;
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  readonly execArgv?: readonly string[] | undefined;
+  /** Only for processes. */
+  readonly cwd?: string | undefined;
+  /** The worker that the thread is; undefined for the thread of a scheduler. */
+  readonly worker?: WorkerId;
+  /** Takes what the thread prints. Default: it prints to the streams of the process. */
+  readonly logs?: WorkerLogs | undefined;
+}
+
+/** The signal that ended a process, and a phrase such as `was killed by SIGSEGV`. */
+export interface Killed {
+  readonly signal: string;
+  readonly what: string;
+}
+
+/** Events of a thread that its link handles. */
+export interface ThreadEvents {
+  message(data: unknown): void;
+  /** The thread had an uncaught error. It is ended if it survives that. `exit` follows. */
+  error(error: unknown): void;
+  /**
+   * The thread has ended. It is the last event.
+   *
+   * @param running - the leases that it had begun and not ended, if it has told them
+   * @param killed - set if it was a process and a signal ended it
+   */
+  exit(code: number | undefined, running?: readonly LeaseId[], killed?: Killed): void;
+}
+
+/** A common interface for threads of `node:worker_threads` and Web Workers. */
+export interface RawThread {
+  post(data: unknown, transfer?: TransferList): void;
+  /** Ends the thread by force. `exit` follows. */
+  terminate(): Promise<void>;
+  keepProcessAlive(keepsProcessAlive: boolean): void;
+  /** Gets each message of the port first, and returns true if it was not a frame. Browsers send notices of the thread this way, and Node what a worker prints. */
+  readonly hear?: ((message: unknown) => boolean) | undefined;
+  /** Records a CPU profile for `ms` milliseconds and returns the text of a `.cpuprofile` file. Undefined in browsers. */
+  readonly profile?: (ms: number) => Promise<string>;
+}
+
+/** The end of one thread that was told to end and has not done so in time. */
+export interface ThreadEnding {
+  /**
+   * Ends the thread by force, unless it has closed its port: then a native call is under way, and ending the thread could abort the whole
+   * process. `letGo` is called as soon as nobody has to wait for the thread any more.
+   */
+  begin(thread: RawThread, port: Pick<LocalPort, 'isClosed'>, letGo: () => void): void;
+  /** Must be called when the thread has ended. */
+  over(): void;
+}
+
+/** Threads that the pool has let go in the middle of a native call. They get nothing more, and end by themselves when the call returns. */
+export interface LingeringThreads {
+  /** Number of threads that linger now. */
+  readonly count: number;
+  /**
+   * Connects this to its pool, before any thread ends.
+   *
+   * @param pool - `changed` is called when a thread that was let go has ended.
+   * @param crew - while it is stopping, no worker is replaced, and any number may linger.
+   * @param heldKeys - returns how many tasks of a worker keep their keys until it has ended. Such a worker is waited for.
+   */
+  connect(
+    pool: { changed(): void },
+    crew: { readonly isStopping: boolean },
+    heldKeys: (worker: WorkerId) => number | undefined,
+  ): void;
+  endingOf(worker: WorkerId): ThreadEnding;
+}
+
+/** The attempt that has printed a line: its number, or 0 outside of tasks, and its lease. */
+export interface PrintedBy {
+  readonly attempt: number;
+  readonly lease: number | undefined;
+}
+
+/** Takes what the workers of a pool print. */
+export interface WorkerLogs {
+  /** Connects this to its pool, before any thread starts. */
+  connect(lines$: { next(line: LogLine, by: PrintedBy): void }, observers: { add(observer: Observer): void }): void;
+  /** Emits what these leases have printed without a line break. For a host, whose observers see no tasks. */
+  finishLines(worker: WorkerId, first: number, count: number): void;
+  /**
+   * Takes over what a worker prints to its streams, and returns the `hear` of its `RawThread`.
+   *
+   * @param streams - the ends of the streams of the worker that can be read here: the worker itself, or a child process
+   */
+  takeOver(worker: WorkerId, streams: object): RawThread['hear'];
+}
+
+/** The link's end of the channel to a worker. */
+export interface LocalPort {
+  post(frame: unknown, transfer?: TransferList): void;
+  /** Delivers all frames that have arrived but were not delivered yet, in order. */
+  drain(): void;
+  keepProcessAlive(keepsProcessAlive: boolean): void;
+  close(): void;
+  /** Whether the thread has closed its end. Undefined in browsers, which do not tell. */
+  readonly isClosed?: boolean;
+}
+
+/** How one worker is started and reached. */
+export interface WorkerCarrier {
+  startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread;
+  /** Opens the channel, before the thread starts. `remote` is the end that the thread gets. */
+  openChannel(
+    receive: (frame: unknown) => void,
+    unreadable: (error: unknown) => void,
+  ): { readonly local: LocalPort; readonly remote: object };
+  /** The link's side of the file that stands for shared memory; undefined for threads. */
+  readonly leaseFile?: LinkLeaseFile;
+}
+
+/** Prepares one worker, which may run `places` tasks at the same time. */
+export type OpenCarrier = (places: number) => WorkerCarrier;
+
+/** What a link reads and writes in place of memory that it shares with its worker. */
+export interface LinkLeaseFile extends SharedMemory {
+  /** Lets the worker see that running leases are aborted: those in `leases`, or all. */
+  abort(leases?: readonly LeaseId[]): void;
+  /** What the worker runs, or was running when it ended. */
+  running(): RunningLease[];
+}
+
+/** Stops all work of a thread that is about to close. The returned function sends the answers that are ready, and returns the leases that still run. */
+export type StopWork = () => () => readonly LeaseId[];
+
+/** The thread's end of the channel to the main thread. */
+export interface WorkerWire<Up> {
+  post(frame: Up, transfer?: TransferList): void;
+  close(): void;
+  /** Lets the thread end although the channel is open. Only in Node. */
+  unref?(): void;
+  /** Adds the file that stands for shared memory to what the worker was told. Only in processes. */
+  withLeaseFile?(welcome: WorkerInit): WorkerInit;
+  /** Sets what is done before the thread closes itself or ends with an uncaught error. Only in browsers. */
+  readonly beforeClose?: (stop: StopWork) => void;
+}
+
+/** Makes an observer that publishes the events of the pool with this name to the whole process. */
+export type OpenChannels = (pool: string, inContext: (work: () => void) => void) => Observer;
+
+/** The signals of a process. */
+export interface Signals {
+  /** The number of a signal; undefined if the name is unknown or the signal cannot be handled. */
+  number(signal: string): number | undefined;
+  /** Listens to a signal, which then no longer ends the process. Returns a function that removes the listener. */
+  listen(signal: string, listener: () => void): () => void;
+  /** Sets the exit code of the process, without ending it. */
+  exitCode(code: number): void;
+}

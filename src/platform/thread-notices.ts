@@ -1,0 +1,34 @@
+import type { LeaseId } from '../base/contract/task.js';
+import type { EncodedError } from '../base/wire/worker-frames.js';
+
+/** A message of a thread about its own state. Browsers do not report that a worker has closed or what it threw, and Node alters the thrown value. */
+export type Notice =
+  /** The thread holds this lock for as long as it lives. */
+  | { readonly type: 'alive'; readonly lock: string }
+  /** The thread had an uncaught error. `isFatal`: it exits because of it, and nobody else reports that. */
+  | {
+      readonly type: 'died';
+      readonly error: EncodedError;
+      readonly isFatal?: boolean;
+      readonly running?: readonly LeaseId[] | undefined;
+    }
+  /** The thread closes itself. `running` are the leases that it had begun and not ended. */
+  | { readonly type: 'closed'; readonly running?: readonly LeaseId[] | undefined }
+  /** A message of the control call. The main thread sends these too. */
+  | { readonly type: 'control'; readonly message: unknown };
+
+/** Wraps a notice under a key that messages of users do not have. */
+export interface Envelope {
+  readonly rearguard: Notice;
+}
+
+/** The notice in a message of a thread; undefined for any other message. */
+export function noticeOf(data: unknown): Notice | undefined {
+  return typeof data === 'object' && data !== null ? (data as Partial<Envelope>).rearguard : undefined;
+}
+
+/** Tells a Web Worker that a pool has started it. The page repeats it until the worker answers. */
+export const POOL_HELLO = { rearguard: 'hail' } as const;
+
+export const isPoolHello = (data: unknown): boolean =>
+  typeof data === 'object' && data !== null && (data as { rearguard?: unknown }).rearguard === POOL_HELLO.rearguard;

@@ -1,0 +1,152 @@
+import { distinctUntilChanged, first, map, type Observable } from 'rxjs';
+import { drainOn, expectUncaught, signals as processSignals } from '#platform';
+import { OptionError } from '../../base/errors/error-classes.js';
+import { fairClock } from '../../platform/clocks.js';
+import type { Drainable, DrainOn } from '../../platform/node/drain-on-signal.js';
+import { checkAll, milliseconds, need, or, type Rules } from '../../platform/option-rules.js';
+import type { Signals } from '../../platform/platform-types.js';
+import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
+import { type EarlyEnd, withCause } from '../streams/incomplete-stream-error.js';
+import type { NamedPool } from './named-pool.js';
+import type { Pool } from './pool.js';
+import type { WorkerPool } from './worker-pool-observable.js';
+
+/** Options of `drainOnSignals`. An option that is `undefined` has its default. */
+export interface DrainOnSignalsOptions {
+  /** Milliseconds that the pool may take to drain, above 0. After that it is terminated. Default 10,000. */
+  readonly within?: number | undefined;
+  /**
+   * The signals to listen to, such as `SIGHUP`. `SIGBREAK` is sent only on Windows. Default `['SIGTERM', 'SIGINT']`.
+   */
+  readonly signals?: readonly string[] | undefined;
+  /**
+   * What happens to tasks that were taken but not started:
+   * - `cancel`: they are cancelled, and the streams and calls that they belong to report them.
+   * - `finish`: they are solved as well, as far as `within` allows.
+   *
+   * Default `cancel`.
+   */
+  readonly waiting?: 'cancel' | 'finish' | undefined;
+}
+
+type Waiting = 'cancel' | 'finish';
+
+/**
+ * Drains a pool when the process receives a signal to end, so that running tasks can finish.
+ *
+ * On the first signal, the pool takes no more tasks and cancels those that wait, unless `waiting` is `finish`. Running
+ * tasks are finished and their results delivered. If this takes longer than `within` milliseconds, the pool is
+ * terminated, and workers that do not stop are ended after `stopTimeout`. On a second signal, everything ends at once,
+ * without `teardown`. The same signal within 100 ms is taken for an echo and ignored.
+ *
+ * **Errors** After a drain, a stream with incomplete results errors with `PoolClosedError`, which has the counts of its
+ * tasks and lists the cancelled ones in `givenUp`. `run` rejects with the same error for a cancelled task, and
+ * `outcomes` emits such a task as cancelled. If the pool was terminated, streams and calls end with an `AbortError`
+ * that names the signal. If these errors are not handled, they do not crash the process: their messages are written to
+ * stderr when it ends.
+ *
+ * **Exit code** `process.exitCode` is set to 128 plus the number of the first signal: 143 after `SIGTERM`, 130 after
+ * `SIGINT`, 129 after `SIGHUP`. The process is not forced to exit: it ends by itself when nothing keeps it alive.
+ *
+ * **Lifetime** Signals are handled only while there is something to drain, and have their usual effect at all other
+ * times. A `Pool` handles them until it has stopped. A `WorkerPool` handles them during each run, from before the first
+ * task is pulled until all workers have stopped. A run that starts after a signal is not drained by it.
+ *
+ * With `whenLeft: 'keep'`, a `natsPool` leaves the rest of its run to the next controller. In browsers, which have no
+ * signals, this function does nothing. A `TeardownError` is reported only by your own call to `close()`, which has the
+ * same outcome.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ * @typeParam S - the solvers, if they have names.
+ * @param pool - what `openPool` or `workerPool` returned. For several pools, call this function once for each.
+ * @param options - which signals to handle, and how long the drain may take.
+ * @returns a function that removes the signal handlers. A drain that has begun continues, without a time limit.
+ * @throws OptionError: `pool` is not a pool, or an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/shutdown.ts}
+ */
+export function drainOnSignals<T, R, S = never>(
+  pool: Pool<T, R> | WorkerPool<R> | NamedPool<S>,
+  options?: DrainOnSignalsOptions,
+): () => void {
+  if (!(Object(pool).shared ?? Object(pool).core)) {
+    throw new OptionError(
+      'pool',
+      pool,
+      'pool must be what openPool or workerPool returned: call this once for each pool',
+    );
+  }
+  const checked = checkAll(options, rules(processSignals));
+  return drainOn(drainableOf(pool as Pool<T, R> | WorkerPool<R>, checked.waiting), checked, processSignals, fairClock);
+}
+
+const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: Waiting }> => ({
+  waiting: or(
+    need<Waiting>('"cancel" or "finish"', (given: unknown) => given === 'cancel' || given === 'finish'),
+    'cancel',
+  ),
+  within: or(milliseconds, 10_000),
+  signals: or(
+    need(
+      'a list of signals that can be handled, such as ["SIGTERM", "SIGINT"]',
+      (given: unknown) =>
+        Array.isArray(given) &&
+        given.length > 0 &&
+        given.every((name) => typeof name === 'string' && (!known || known.number(name) !== undefined)),
+    ),
+    ['SIGTERM', 'SIGINT'],
+  ),
+});
+
+/** Adapts a pool to what the signal handler needs. Errors that end its streams and calls do not count as unhandled. */
+function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): Drainable {
+  const { isOn$, close, giveUp, terminate } = 'shared' in pool ? missionControls(pool.shared) : poolControls(pool);
+  const expectUnhandledUntilStopped = (error: object): void => {
+    const release = expectUncaught(error);
+    isOn$.pipe(first((isOn) => !isOn)).subscribe({ complete: release });
+  };
+  return {
+    isOn$,
+    drain(signal) {
+      const { why, cause } = withCause({ why: `${signal} ended the pool` });
+      expectUnhandledUntilStopped(cause);
+      if (waiting === 'cancel') giveUp({ why, cause });
+      else close({ why, cause });
+    },
+    terminate(reason, atOnce) {
+      expectUnhandledUntilStopped(reason);
+      terminate(reason, atOnce);
+    },
+  };
+}
+
+interface Controls {
+  readonly isOn$: Observable<boolean>;
+  close(early: EarlyEnd): void;
+  giveUp(early: EarlyEnd): void;
+  terminate(reason: unknown, atOnce: boolean): void;
+}
+
+const noop = (): void => undefined;
+
+const missionControls = (shared: SharedMissionRun): Controls => ({
+  isOn$: shared.isOn$,
+  close: (early) => shared.drain(early),
+  giveUp: (early) => shared.giveUp(early),
+  terminate: (reason, atOnce) => shared.terminate(reason, noop, atOnce),
+});
+
+// `close` and `terminate` ignore the outcome here: the user's own call to `close()` gets it as well.
+const poolControls = <T, R>({ core, status$ }: Pool<T, R>): Controls => ({
+  isOn$: status$.pipe(
+    map(({ phase }) => phase !== 'stopped' && phase !== 'failed'),
+    distinctUntilChanged(),
+  ),
+  close: (early) => core.close(noop, early),
+  giveUp(early) {
+    core.giveUp(early);
+    core.close(noop);
+  },
+  terminate: (reason, atOnce) => core.terminate(reason, false, noop, atOnce),
+});

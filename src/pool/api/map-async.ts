@@ -1,0 +1,175 @@
+import { type InteropObservable, type Observable, type OperatorFunction, type Subscriber, tap } from 'rxjs';
+import { captureContext } from '#platform';
+import type { OpenSource, Source } from '../../base/contract/source.js';
+import { isThenable } from '../../base/interop/is-thenable.js';
+import { Outlet } from '../../base/interop/pause.js';
+import { callable, checkAll, flag, or, whole } from '../../platform/option-rules.js';
+import { fromAsyncIterable } from '../../scheduler/adapters/from-async-iterable.js';
+import { fromObservable } from '../../scheduler/adapters/from-observable.js';
+import { EMPTY_SOURCE } from '../../scheduler/failed-source.js';
+import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
+import { isAnyObservable, toObservable } from '../../scheduler/to-rxjs-observable.js';
+import { PausableObservable } from '../streams/pausable-observable.js';
+
+/** Options of `mapAsync`. An option that is `undefined` has its default. */
+export interface MapAsyncOptions {
+  /** Maximum number of calls that run or whose results wait to be emitted, a whole number from 1. Default 1. */
+  readonly concurrency?: number | undefined;
+  /** Whether results are emitted in the order of their values. Default false: they are emitted as the calls finish. */
+  readonly ordered?: boolean | undefined;
+}
+
+/** What a call of `mapAsync` gets beside its value. */
+export interface MapAsyncContext {
+  /** Aborted if the subscriber leaves or the pipe fails before the call has finished. */
+  readonly signal: AbortSignal;
+  /** Number of the value, from 0. */
+  readonly index: number;
+}
+
+/**
+ * Returns an operator that calls an asynchronous function for each value, on this thread. It is the `concatMap` and
+ * `mergeMap` that pause their source instead of collecting its values. The name and the idea are from Akka Streams.
+ *
+ * **Backpressure** While `concurrency` calls are under way and 16 values or 1 MiB wait, it pauses the stages before it.
+ * Later stages can pause it in turn. A source that cannot be paused may be 256 MiB ahead; then the pipe fails with an
+ * `OverflowError`. For another policy, write `pullFrom(source$, { overflow })`.
+ *
+ * **Errors** As in `mergeMap`, the first error of the source or of a call ends the pipe at once.
+ *
+ * **Cancellation** Unsubscribing drops the waiting values and aborts the signals of the calls under way.
+ *
+ * @typeParam T - value.
+ * @typeParam R - result.
+ * @param project - returns a result, a promise of one, or an Observable or async generator of any number of them. An
+ * array or a stream is one result.
+ * @returns an operator. The Observable that it returns is a `PausableObservable`, and cold if its source is.
+ * @throws OptionError: `project` is no function, or an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/whole-pipe.ts}
+ */
+export function mapAsync<T, R>(
+  project: (
+    value: T,
+    context: MapAsyncContext,
+  ) => Observable<R> | InteropObservable<R> | AsyncGenerator<R> | PromiseLike<R> | R,
+  options?: MapAsyncOptions,
+): OperatorFunction<T, R> {
+  callable()(project, 'the first argument of mapAsync');
+  const { concurrency, ordered } = checkAll(options, { concurrency: or(whole(1), 1), ordered: or(flag, false) });
+  return (source$) => new PausableObservable((subscriber) => run(source$, subscriber, project, concurrency, ordered));
+}
+
+function run<T, R>(
+  source$: Observable<T>,
+  subscriber: Subscriber<R>,
+  project: (value: T, context: MapAsyncContext) => unknown,
+  concurrency: number,
+  ordered: boolean,
+): void {
+  const inContext = captureContext();
+  const outlet = new Outlet();
+  /** The calls under way, in the order of their values, each with what aborts it. */
+  const calls = new Map<PausableEmitter<R>, () => void>();
+  let source: Source | undefined;
+  let index = 0;
+  let isAtEnd = false;
+  let isAdvancing = false;
+  const error = (thrown: unknown): void => inContext(() => subscriber.error(thrown));
+
+  /** Lets the calls emit whose turn it is, and completes after the last. */
+  const advance = (): void => {
+    if (isAdvancing) return;
+    isAdvancing = true;
+    for (const call of ordered ? calls.keys() : []) {
+      call.start();
+      if (calls.has(call)) break;
+    }
+    isAdvancing = false;
+    if (isAtEnd && calls.size === 0) inContext(() => subscriber.complete());
+  };
+  const begin = (value: T): void => {
+    const complete = (): void => {
+      calls.delete(call);
+      source?.request(1);
+      advance();
+    };
+    const call = new PausableEmitter<R>(
+      outlet,
+      { next: (result) => subscriber.next(result), error, complete },
+      inContext,
+    );
+    // Node makes the signal, which is costly, only when it is read.
+    const aborter = new AbortController();
+    const context = {
+      index: index++,
+      get signal() {
+        return aborter.signal;
+      },
+    };
+    let isSettled = false;
+    const settled = (): void => {
+      isSettled = true;
+    };
+    // The result may still use the signal, as the body of a response does.
+    calls.set(call, () => isSettled || aborter.abort());
+    if (!ordered || calls.size === 1) call.start();
+    try {
+      call.open(resultsOf<R>(project(value, context), error, settled));
+    } catch (thrown) {
+      error(thrown);
+    }
+  };
+
+  subscriber.add(() => {
+    source?.close();
+    for (const [call, abort] of calls) {
+      call.close();
+      abort();
+    }
+  });
+  subscriber.add(outlet.connect(subscriber));
+  outlet.onResume = () => {
+    const waiting = [...calls];
+    // The first may fill the next stage again, so they take turns.
+    if (!ordered && waiting[0] && calls.delete(waiting[0][0])) calls.set(...waiting[0]);
+    for (const [call] of waiting) call.run();
+  };
+  fromObservable(source$.pipe(tap({ error })), undefined)(
+    {
+      opening(opened) {
+        source = opened as Source;
+        if (subscriber.closed) source.close();
+        else source.request(concurrency);
+      },
+      next: (values) =>
+        inContext(() => {
+          for (const value of values) if (!subscriber.closed) begin(value);
+        }),
+      end() {
+        isAtEnd = true;
+        advance();
+      },
+      fail: error,
+    },
+    { stage: { outlet, cancel: error } },
+  );
+}
+
+/** Makes a source of what a call has returned. */
+function resultsOf<R>(returned: unknown, error: (thrown: unknown) => void, settled: () => void): OpenSource<R> {
+  if (typeof returned === 'object' && returned && isAnyObservable(returned))
+    return fromObservable(toObservable(returned as Observable<R>).pipe(tap({ error })), undefined);
+  if (Object(returned)[Symbol.toStringTag] === 'AsyncGenerator')
+    return fromAsyncIterable(returned as AsyncGenerator<R>);
+  return (sink) => {
+    const settle = (result: unknown): void => {
+      settled();
+      sink.next([result as R]);
+      sink.end();
+    };
+    if (isThenable(returned)) Promise.resolve(returned).then(settle, (thrown) => sink.fail(thrown));
+    else settle(returned);
+    return EMPTY_SOURCE;
+  };
+}

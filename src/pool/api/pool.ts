@@ -1,0 +1,508 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import { lastValueFrom, type Observable, toArray } from 'rxjs';
+import { captureContext } from '#platform';
+import type { LogLine } from '../../base/contract/log-line.js';
+import type { Outcome } from '../../base/contract/outcome.js';
+import type { Observer } from '../../base/contract/pool-observer.js';
+import type { PayloadOptions, Retry, SolveOptions } from '../../base/contract/pool-options.js';
+import type { PoolStatus } from '../../base/contract/pool-status.js';
+import type { Quorum } from '../../base/contract/quorum.js';
+import type { Scheduler } from '../../base/contract/scheduler.js';
+import type { TransferList } from '../../base/contract/transfer-list.js';
+import { retryAfter } from '../../dispatch/retry-policy.js';
+import { checkAll, milliseconds, or, type Rules, whole } from '../../platform/option-rules.js';
+import { takesTasks } from '../../quorum/pool-phase.js';
+import { callMarks } from '../calls/call-marks.js';
+import type { Ending, PoolCore } from '../pool-types.js';
+import { statusStream } from '../status/status-stream.js';
+import { CLOSED, withCause } from '../streams/incomplete-stream-error.js';
+import type { PausableObservable } from '../streams/pausable-observable.js';
+import type { Streams } from '../streams/result-streams.js';
+import { inOwnContext } from '../subscriber-context.js';
+import { callsByName } from './calls-by-name.js';
+import { type CloseOptions, cancelsWaiting } from './close-options.js';
+
+/**
+ * Options of one task.
+ *
+ * @typeParam T - task.
+ */
+export interface TaskOptions<T = unknown> {
+  /**
+   * Name of the solver. Required if the worker file calls `exposeSolvers`, refused otherwise. If it is missing or
+   * unknown, `run` rejects with an `OptionError`: at once, or when the first worker has started.
+   */
+  readonly solver?: string | undefined;
+  /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Objects of the task that are moved to the worker instead of being copied. Buffers below 128 KiB are copied all the
+   * same. A task that has moved something has one attempt: see `SolveOptions.transferTask`.
+   */
+  readonly transfer?: TransferList | undefined;
+  /**
+   * Maximum running time of an attempt in milliseconds, above 0. After that it fails with a `TaskTimeoutError`. The
+   * time in the queue does not count. Works like `SolveOptions.timeout`. Default: no limit.
+   */
+  readonly timeout?: number | undefined;
+  /**
+   * Whether and how the task is retried if it fails. `run` rejects with the error of the last attempt, or with what
+   * `delay` or `when` throws. Works like `SolveOptions.retry`. Default: it is not retried.
+   */
+  readonly retry?: Retry<T> | undefined;
+  /**
+   * Calls of one solver with the same key start in order, within the limits of `OpenPoolOptions.perKey`: by default one at
+   * a time. Any value but a function, compared as in a `Map`. Tasks of streams and child tasks do not count. Default: no limit.
+   */
+  readonly key?: unknown;
+  /**
+   * The task prefers the worker that had this value last, for up to `OpenPoolOptions.patience` ms. Works like
+   * `SolveOptions.affinity`. Default: any worker.
+   */
+  readonly affinity?: unknown;
+  /**
+   * If a task of the same solver with this id has no outcome yet, only one of them is executed, and both get its outcome.
+   * `signal` cancels only this call: its task goes on while a duplicate waits.
+   * Works like `SolveOptions.id` without a journal. Default: the task is always executed.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/duplicates.ts}
+   */
+  readonly id?: string | undefined;
+  /**
+   * A finite number. Of the waiting calls of a solver, those with a higher priority run first. One level is worth one
+   * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
+   */
+  readonly priority?: number | undefined;
+  /**
+   * Milliseconds before the task may start, from 0. Meanwhile it counts as queued and against `maxQueue`, and `close`
+   * waits for it. Its `key`, `id` and `priority` apply once the delay is over. Default 0.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/urgent-and-later.ts}
+   */
+  readonly delay?: number | undefined;
+  /** The label of the hosts that may run the task. Works like `SolveOptions.on`. Default: any host. */
+  readonly on?: string | undefined;
+  /**
+   * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error. Of calls
+   * with the same `id`, only the one that is executed gets reports. Default: reports are dropped.
+   */
+  readonly onProgress?: { receive(value: unknown): void }['receive'] | undefined;
+}
+
+/** Options of `Pool.profile`. */
+export interface ProfileOptions {
+  /** How long the worker is recorded, in milliseconds, above 0. Default 1,000. */
+  readonly ms?: number | undefined;
+  /** The `id` of a worker in `PoolStatus.workers`. Default: the worker that has the most tasks, once one has started. */
+  readonly worker?: number | undefined;
+}
+
+const PROFILE_RULES: Rules<{ readonly ms: number; readonly worker?: number | undefined }> = {
+  ms: or(milliseconds, 1_000),
+  worker: or(whole(1)),
+};
+
+const NO_OPTIONS: TaskOptions<never> = {};
+
+declare const crew: unique symbol;
+
+/**
+ * Marks an open pool for `solveWith`: its crew has started, so it takes no more options of a crew.
+ *
+ * @typeParam C - the options of a crew that it still takes.
+ */
+export interface HasCrew<C> {
+  /** Exists only as a type, never at run time. */
+  readonly [crew]?: (options: C) => void;
+}
+
+// biome-ignore lint/correctness/noUnusedVariables: merged with the class, so the type parameters have to be the same
+export interface Pool<T, R> extends HasCrew<unknown> {}
+
+/**
+ * A pool that lives as long as the application. Made by `openPool`.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the property of HasCrew exists only as a type
+export class Pool<T, R> implements AsyncDisposable {
+  /**
+   * Emits the current status on subscription, then a new one while it changes: at most ten per second, and at once when
+   * the phase changes. Never completes.
+   */
+  readonly status$: Observable<PoolStatus>;
+  /** Emits the states of all schedulers and workers on subscription, then after every change. Never completes. */
+  readonly quorum$: Observable<Quorum>;
+  /**
+   * Emits each line that the workers print, with the option `logs: 'capture'`. Otherwise it emits nothing. A line comes
+   * before the result of the task that printed it.
+   *
+   * Lines that nobody listens to are gone. A line without a line break comes when its task ends, when another task
+   * prints to the same stream, or when the worker ends. Completes when the pool has ended.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/logs.ts}
+   */
+  readonly logs$: Observable<LogLine>;
+  /** @internal */
+  readonly core: PoolCore;
+  private byName: object | undefined;
+  private readonly streams: Streams<T, R>;
+  private readonly check: (options: TaskOptions<T> | undefined) => TaskOptions<T>;
+
+  /** @internal */
+  constructor(core: PoolCore, streams: Streams<T, R>, check: (options: TaskOptions<T> | undefined) => TaskOptions<T>) {
+    this.core = core;
+    this.streams = streams;
+    this.check = check;
+    this.status$ = statusStream(core);
+    this.quorum$ = inOwnContext(core.quorum$);
+    this.logs$ = inOwnContext(core.logs$);
+  }
+
+  /**
+   * Whether it takes tasks: it has not failed, and nobody has closed it.
+   *
+   * @internal
+   */
+  get isOpen(): boolean {
+    return takesTasks(this.core.phase);
+  }
+
+  /** @internal */
+  observe(observer: Observer): () => void {
+    return this.core.observe(observer);
+  }
+
+  /**
+   * See `NamedPool.call`.
+   *
+   * @internal
+   */
+  get call(): object {
+    this.byName ??= callsByName((task, options) => this.run(task as T, options));
+    return this.byName;
+  }
+
+  /** Number of workers at this moment, including those that are starting. */
+  get size(): number {
+    return this.core.size;
+  }
+
+  /**
+   * Number of tasks that wait in the pool at this moment: calls, tasks pulled from schedulers, and child tasks. Short
+   * tasks are sent ahead to the workers, and those are not counted.
+   */
+  get queued(): number {
+    return this.core.queued;
+  }
+
+  /** Share of time that the workers recently spent running tasks, from 0 to 1. See `PoolStatus.utilization`. */
+  get utilization(): number {
+    return this.core.status().utilization;
+  }
+
+  /**
+   * Resolves once the pool has nothing to do: every call is settled, no stream is open, and no worker runs a task.
+   * Never rejects.
+   */
+  get idle(): Promise<void> {
+    return this.core.idle();
+  }
+
+  /**
+   * Resolves once `run` would accept a task; at once if `maxQueue` is not set. Await it before each call to keep a loop
+   * from running ahead of the workers, and call `run` right after it: the place is not kept over another `await`.
+   * Callers are served in the order in which they asked. Never rejects.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/room.ts}
+   */
+  get room(): Promise<void> {
+    return this.core.room();
+  }
+
+  /**
+   * Solves one task.
+   *
+   * **Backpressure** A call waits until a worker takes its task. The option `maxQueue` limits how many may
+   * wait. For a large number of tasks use `solve`: it takes them only as fast as the workers solve them.
+   *
+   * **Cancellation** Through `options.signal`. A waiting task is dropped. For a running task,
+   * `context.signal` is aborted and its result is ignored.
+   *
+   * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
+   * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
+   * @param options - cancellation, transfer, time limit, retries, key, affinity, id, priority, delay, label and progress.
+   * @returns a promise of the result. It rejects with one of these:
+   * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
+   * - `TaskTimeoutError`: the task ran longer than its `timeout`.
+   * - `WorkerLostError`: three workers were lost while they ran the task.
+   * - `SpawnError`: no worker could be started.
+   * - `PoolClosedError`: the pool was closed.
+   * - `QueueFullError`: `maxQueue` calls are waiting already.
+   * - `OptionError`: an option is unknown or invalid.
+   * - the reason of the signal, or what `retry.when`, `retry.delay` or `onProgress` threw.
+   *
+   * Results of child tasks are not returned.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
+   */
+  run(task: T, options?: TaskOptions<T>): Promise<R> {
+    return new Promise<R>((resolve, reject) => {
+      const checked = options === undefined ? NO_OPTIONS : this.check(options);
+      const { solver, signal, transfer, timeout, retry, delay, on, onProgress } = checked;
+      const inContext = (retry ?? onProgress) && captureContext();
+      this.core.call(task, {
+        delay,
+        label: on,
+        progress: onProgress && ((value) => inContext?.(() => onProgress(value))),
+        solver,
+        signal,
+        transfer,
+        timeout,
+        marks: options && callMarks(checked),
+        retryAfter: (task, thrown) => inContext?.(() => retryAfter(retry, task, thrown)),
+        resolve: resolve as (value: unknown) => void,
+        reject,
+      });
+    });
+  }
+
+  /**
+   * Solves a stream of tasks.
+   *
+   * ```marbles
+   * Two streams share one crew
+   *
+   * tasks         ab(c|)
+   * other tasks   -x(y|)
+   * worker 1      a======x===c======----
+   * worker 2      -b======y===----------
+   * solve(tasks)  -------AB---------(C|)
+   * solve(other)  -----------X(Y|)
+   * ```
+   *
+   * **Backpressure** At most `queueCapacity + size × concurrency` tasks of the scheduler are pulled and unsettled at
+   * any time. Streams that run at the same time get equal shares of the workers' time, as long as each has enough tasks
+   * waiting. A later stage of the pipe that is full pauses the results, and so the scheduler.
+   *
+   * **Cancellation** Unsubscribing, or aborting `options.signal`, closes the scheduler, drops waiting tasks and aborts
+   * running ones. The pool stays open.
+   *
+   * @param scheduler - where the tasks come from.
+   * @param options - options of this stream.
+   * @returns a cold Observable of results, in the order in which the tasks finish unless `ordered` is set. It completes
+   * when the scheduler has finished, and every task is settled and its results are delivered. It errors with the error
+   * of the first failed task (unless `deadLetters` is given), the reason of the signal, `SpawnError` or
+   * `PoolClosedError`. If the scheduler fails, it errors with `SourceError` or `OverflowError`, after the results of
+   * all tasks that were pulled before.
+   * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/divisors.ts}
+   */
+  solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): PausableObservable<NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  solve<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): PausableObservable<NoInfer<P>>;
+  solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): PausableObservable<NoInfer<P>> {
+    return this.streams.values(this.core, scheduler, options);
+  }
+
+  /**
+   * Solves a stream of tasks like `solve`, but emits an `Outcome` for every task: done, failed or cancelled, with its
+   * facts. A failed task does not end the stream.
+   *
+   * The options `processResult` and `deadLetters` are refused, because the outcomes replace them. Each task may have
+   * only one result: a task that gives several fails.
+   *
+   * @param scheduler - where the tasks come from.
+   * @param options - options of this stream.
+   * @returns a cold Observable. It completes when every task of the scheduler has its outcome. It errors with
+   * `SourceError`, `OverflowError`, `SpawnError`, `PoolClosedError`, or the reason of a cancellation, after the
+   * outcomes of the cancelled tasks.
+   * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/outcomes.ts}
+   */
+  outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): PausableObservable<Outcome<T, R>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  outcomes<M>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R>): PausableObservable<Outcome<M, R>>;
+  outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): PausableObservable<Outcome<T, R>> {
+    return this.streams.outcomes(this.core, scheduler, options);
+  }
+
+  /**
+   * Solves a stream of tasks like `solve`, but returns an iterator for `for await`. The scheduler slows down to the
+   * pace of the loop.
+   *
+   * **Backpressure** At most `resultCapacity` tasks are in flight or have results that were not taken yet. At this
+   * limit, no more tasks are handed to workers, the queue fills up, and the pool stops pulling tasks from the
+   * scheduler.
+   *
+   * **Cancellation** Leaving the loop (`break`, a throw, `return()`), or aborting `options.signal`, closes the
+   * scheduler, drops waiting tasks and aborts running ones. `return()` resolves when the stream is over and the
+   * scheduler's own `return()` has finished, and rejects with what that throws.
+   *
+   * @param scheduler - where the tasks come from.
+   * @param options - options of this stream.
+   * @returns a cold iterator that can be used once. The first `next()` starts the stream. The iterator ends when the
+   * Observable of `solve` would complete, and rejects with the same errors, after all results that came before.
+   * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/for-await.ts}
+   */
+  iterate<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): AsyncIterableIterator<NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  iterate<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): AsyncIterableIterator<NoInfer<P>>;
+  iterate<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): AsyncIterableIterator<NoInfer<P>> {
+    return this.streams.iteration(this.core, scheduler, options);
+  }
+
+  /**
+   * Solves all tasks and returns their results as an array, in the order of the tasks, as p-map does.
+   *
+   * The array holds what `solve` emits with `ordered`. So a task that goes to `deadLetters` leaves no entry, and child
+   * tasks and tasks with several results add entries.
+   *
+   * **Backpressure** Tasks are pulled as in `solve`, but all results stay in memory. `resultCapacity` has no limit by
+   * default, unless there is a `processResult`.
+   *
+   * **Cancellation** Aborting `options.signal` closes the scheduler, drops waiting tasks and aborts running ones. So does
+   * the first failed task, unless `deadLetters` is given. The pool stays open.
+   *
+   * @param scheduler - where the tasks come from: an iterable, or any other scheduler that ends.
+   * @param options - options of this stream. `priority`, `perKey.fair`, `journal` and `ordered: false` are refused.
+   * @returns a promise of the results. It rejects with the errors of `solve`, including `OptionError`.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/map.ts}
+   */
+  map<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Promise<NoInfer<P>[]>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  map<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): Promise<NoInfer<P>[]>;
+  async map<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Promise<NoInfer<P>[]> {
+    return lastValueFrom(this.streams.inOrder(this.core, scheduler, options).pipe(toArray()));
+  }
+
+  /**
+   * Returns a pair of web streams: tasks are written to one, and results are read from the other. Use it with
+   * `pipeThrough`, or with `Duplex.fromWeb` for Node's `pipeline`.
+   *
+   * **Backpressure** A write is accepted when the pool would pull a task from a scheduler. Results that are not read
+   * count against `resultCapacity`, as with `iterate`.
+   *
+   * **Cancellation** Aborting the writable side, cancelling the readable side, or aborting `options.signal` drops
+   * waiting tasks and aborts running ones. The other side errors with the same reason.
+   *
+   * @param options - options of this stream.
+   * @returns the two streams. The first write or read starts the work. The readable side closes when the writable side
+   * was closed and every result was read. It errors like the Observable of `solve`, and the writable side errors with
+   * it. Writes to a closed pool reject with `PoolClosedError`.
+   * @throws OptionError: an option is unknown or invalid.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/web-streams.ts}
+   */
+  transform<P = R>(options?: SolveOptions<T, R, P>): TransformStream<T, NoInfer<P>>;
+  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
+  transform<M, P = R>(options: PayloadOptions<M, T, R, P>): TransformStream<M, NoInfer<P>>;
+  transform<P = R>(options?: SolveOptions<T, R, P>): TransformStream<T, NoInfer<P>> {
+    return this.streams.transform(this.core, options);
+  }
+
+  /**
+   * Sends a message to the `onBroadcast` hook of every worker, for example a configuration, a new dictionary or a flag.
+   * Each worker receives it before all tasks that are handed out after this call.
+   *
+   * Workers that start later receive all earlier messages in order, so every message is kept as long as the pool lives.
+   *
+   * @param message - any value that can be cloned. It is cloned at once.
+   * @throws OptionError: the message cannot be cloned. PoolClosedError: the pool takes nothing new.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/broadcast.ts}
+   */
+  broadcast(message: unknown): void {
+    const refused = this.core.refusal();
+    if (refused) throw refused.error;
+    this.core.broadcast(message);
+  }
+
+  /**
+   * Records which functions a worker spends its time in. Write the result into a file that ends in `.cpuprofile`, and
+   * open it in VS Code, in the performance panel of Chrome DevTools, or with speedscope.
+   *
+   * The worker keeps working meanwhile, a little slower. Works in Node and Bun.
+   *
+   * @param options - how long, and which worker.
+   * @returns a promise of the profile, as JSON text. It rejects with `OptionError` if an option is invalid, and with
+   * `RearguardError` if the worker ends before, or if workers cannot be profiled here.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/profile.ts}
+   */
+  async profile(options?: ProfileOptions): Promise<string> {
+    const { ms, worker } = checkAll(options, PROFILE_RULES);
+    return this.core.profile(ms, worker);
+  }
+
+  /**
+   * Stops handing tasks to the workers until `resume` is called. Idempotent.
+   *
+   * Tasks that workers already have are finished and delivered. The pool still pulls tasks until the queue is full, and
+   * cancellation, time limits and retry delays continue. With `size: { min, max }`, idle workers may stop. `status$`
+   * shows the pause; `close` and `terminate` end it.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/pause.ts}
+   */
+  pause(): void {
+    this.core.pause();
+  }
+
+  /** Ends a `pause`. Does nothing if the pool is not paused. */
+  resume(): void {
+    this.core.resume();
+  }
+
+  /**
+   * Takes no new tasks, finishes those that were accepted, then stops all workers after their `teardown`.
+   *
+   * Open streams ask for no more tasks. Those that they have asked for or accepted are finished; see `onDropped` for the
+   * ones that have not entered the queue after `stopTimeout`. Then a stream whose
+   * scheduler has not finished errors with `PoolClosedError`, because its results are incomplete. A paused pool is
+   * resumed. There is no time limit for running solvers and for consumers; call `terminate` to end the wait. If nothing
+   * moves for longer than `stopTimeout`, one process warning names what it waits for.
+   *
+   * @param options - what happens to tasks that have not started.
+   * @returns a promise that resolves when every thread has ended. It rejects with `TeardownError` if a worker failed to
+   * tear down, and with `OptionError` for a wrong option. Every call returns the same outcome.
+   */
+  close(options?: CloseOptions): Promise<void> {
+    return promised((done) => {
+      if (cancelsWaiting(options)) this.core.giveUp(withCause(CLOSED));
+      this.core.close(done, CLOSED);
+    });
+  }
+
+  /**
+   * Cancels all tasks at once. `run` rejects and streams error with `reason`. Workers have `stopTimeout` to abort their
+   * tasks and run `teardown`, then they are ended by force. Schedulers and `processResult` have the same time, so it always
+   * settles, even if they await it.
+   *
+   * @param reason - default: an `AbortError`.
+   * @returns a promise that resolves when every thread has ended.
+   */
+  terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
+    return promised((done) => this.core.terminate(reason, false, () => done(undefined)));
+  }
+
+  /** Calls `close`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+function promised(work: (done: (ending: Ending) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => work((ending) => (ending ? reject(ending.error) : resolve())));
+}

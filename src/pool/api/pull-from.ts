@@ -1,0 +1,51 @@
+import { asapScheduler } from 'rxjs';
+import { captureContext } from '#platform';
+import type { Scheduler } from '../../base/contract/scheduler.js';
+import type { Overflow } from '../../base/contract/source.js';
+import { Outlet } from '../../base/interop/pause.js';
+import { checkAll } from '../../platform/option-rules.js';
+import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
+import { overflowRule } from '../options/solve-option-rules.js';
+import { sourceFor } from '../streams/feed-request.js';
+import { PausableObservable } from '../streams/pausable-observable.js';
+
+/** Options of `pullFrom`. */
+export interface PullFromOptions {
+  /** What to do with an Observable that cannot be paused, once it is too far ahead. Default: an error at 256 MiB. */
+  readonly overflow?: Overflow | undefined;
+}
+
+/**
+ * Makes an Observable that takes a value from its source only when the pipe has room for it. Use it in place of `from`
+ * at the head of a pipe. The idea is that of `Source.fromIterator` in Akka Streams.
+ *
+ * **Backpressure** It pauses while a later stage is full; see `PausableObservable`. Iterables and streams are read one
+ * value at a time. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is paused in turn, if it can be.
+ *
+ * **Timing** The first value comes in a microtask, so that all subscribers of a `share` get it. After 4 ms of emitting it
+ * lets the event loop turn. Both work in the virtual time of RxJS.
+ *
+ * **Cancellation** Unsubscribing closes the source: its `return()` or teardown runs once.
+ *
+ * @typeParam T - what is emitted.
+ * @param scheduler - an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
+ * `fromThread(…)`, or a function that makes one of these for each subscription.
+ * @returns a cold Observable. It errors with what the source throws, after the values that came before, and with a
+ * `SourceError` if a source that can be read only once is subscribed to again.
+ * @throws OptionError: `scheduler` is none of these, or an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/whole-pipe.ts}
+ */
+export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions): PausableObservable<T> {
+  const open = sourceFor(scheduler, checkAll(options, { overflow: overflowRule }).overflow);
+  return new PausableObservable((subscriber) => {
+    const inContext = captureContext();
+    const outlet = new Outlet();
+    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext);
+    subscriber.add(() => emitter.close());
+    subscriber.add(outlet.connect(subscriber));
+    outlet.onResume = () => emitter.run();
+    emitter.open(open);
+    asapScheduler.schedule(() => emitter.start());
+  });
+}

@@ -1,0 +1,91 @@
+import { dequal } from 'dequal';
+import { fileVersion, warn } from '#platform';
+import { describeValue } from '../../base/errors/describe-value.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import type { NamedPool } from './named-pool.js';
+import type { Pool } from './pool.js';
+import { type Recipe, reuse } from './shared-pool-hook.js';
+
+interface SharedPool {
+  readonly pool: Pick<Pool<unknown, unknown>, 'isOpen' | 'close' | 'terminate'>;
+  /** What the pool was opened with, in a form that can be compared with that of a reloaded module. */
+  readonly origin: unknown;
+}
+
+/** Reloaded modules and copies of this package find it under the same key. */
+const REGISTRY = Symbol.for('rearguard.sharedPools');
+
+/**
+ * Returns the pool with this name, and opens it if there is none. Use it in development servers, which run a module
+ * again after each change: `openPool` alone would open another pool each time, and nobody would close the old one.
+ *
+ * If the options or the worker file have changed since, the pool is replaced: the old one finishes its tasks and closes.
+ * Changes in files that the worker file imports are not noticed. A pool that has ended is replaced as well.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ * @param name - name of the pool, unique in the process. Two places that use the same name share the pool, and should
+ * open it in the same way.
+ * @param open - opens the pool with `openPool` and returns it. It is called each time, but workers are started only for
+ * a new pool.
+ * @returns the pool. Do not close it unless you are done with it everywhere.
+ * @throws OptionError: `name` is no text, `open` does not return what `openPool` returned in it, or an option of the pool
+ * is invalid.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/shared-pool.ts}
+ */
+export function sharedPool<T, R>(name: string, open: () => Pool<T, R>): Pool<T, R>;
+/**
+ * As above, for a pool with named solvers.
+ *
+ * @typeParam S - the solvers by their names.
+ */
+export function sharedPool<S>(name: string, open: () => NamedPool<S>): NamedPool<S>;
+export function sharedPool(name: string, open: () => unknown): unknown {
+  if (typeof name !== 'string' || name === '') {
+    throw new OptionError('name', name, `name must be the name of a pool: got ${describeValue(name)}`);
+  }
+  const pools = registry();
+  const before = pools.get(name);
+  let shared: SharedPool | undefined;
+  const outer = reuse.pool;
+  reuse.pool = (recipe, openNew) => {
+    const origin = originOf(recipe);
+    const isSame = before?.pool.isOpen && dequal(origin, before.origin);
+    shared = isSame ? before : { pool: openNew(), origin };
+    return shared.pool as ReturnType<typeof openNew>;
+  };
+  let given: unknown;
+  try {
+    given = open();
+  } finally {
+    reuse.pool = outer;
+  }
+  if (!shared || given !== shared.pool) {
+    if (shared !== before) void shared?.pool.terminate().catch(() => undefined);
+    const wanted = 'open must return the pool that openPool returns in it, as in () => openPool(…)';
+    throw new OptionError('open', given, `${wanted}: got ${describeValue(given)}`);
+  }
+  pools.set(name, shared);
+  if (before && before !== shared)
+    before.pool.close().catch((error) => warn(`the pool "${name}", now replaced: ${error}`));
+  return given;
+}
+
+function registry(): Map<string, SharedPool> {
+  const home = globalThis as { [REGISTRY]?: Map<string, SharedPool> };
+  home[REGISTRY] ??= new Map();
+  return home[REGISTRY];
+}
+
+/** A function is compared by its text, because a reloaded module makes a new one. */
+function originOf({ worker, options: given }: Recipe): unknown {
+  const options = { ...given, window: given.window && { ...given.window, by: String(given.window.by) } };
+  if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
+  const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};
+  const code =
+    worker.kind === 'factory'
+      ? [worker.create]
+      : [worker.functions ?? worker.solve, worker.offer, setup, teardown, onBroadcast];
+  return { code: code.map(String), options };
+}

@@ -1,0 +1,98 @@
+import type { Observable } from 'rxjs';
+import type { LogLine } from '../../base/contract/log-line.js';
+import type { Observer } from '../../base/contract/pool-observer.js';
+import type { PoolStatus } from '../../base/contract/pool-status.js';
+import type { Quorum } from '../../base/contract/quorum.js';
+import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
+import { DRAIN_CALLED, withCause } from '../streams/incomplete-stream-error.js';
+import { PausableObservable } from '../streams/pausable-observable.js';
+import { type CloseOptions, cancelsWaiting } from './close-options.js';
+
+/**
+ * The Observable of results that `workerPool` returns, with the status and the controls of its run.
+ *
+ * @typeParam R - what is emitted.
+ */
+export class WorkerPool<R> extends PausableObservable<R> {
+  /**
+   * Emits the current status on subscription, then a new one while it changes: at most ten per second, and at once when
+   * the phase changes. Never completes. Subscribing does not start a run.
+   */
+  readonly status$: Observable<PoolStatus>;
+  /**
+   * Emits the states of the scheduler and the workers on subscription, then after every change. Never completes.
+   * Subscribing does not start a run.
+   */
+  readonly quorum$: Observable<Quorum>;
+  /**
+   * Emits each line that the workers print, with the option `logs: 'capture'`. It works like `Pool.logs$`, but goes on
+   * with the next run, so it never completes. Subscribing does not start a run: subscribe here first.
+   */
+  readonly logs$: Observable<LogLine>;
+  /** @internal */
+  readonly shared: SharedMissionRun;
+
+  /** @internal */
+  constructor(shared: SharedMissionRun) {
+    super((subscriber) => shared.join(subscriber));
+    this.shared = shared;
+    this.status$ = shared.state.status$;
+    this.quorum$ = shared.state.quorum$;
+    this.logs$ = shared.state.logs$;
+  }
+
+  /** @internal */
+  observe(observer: Observer): () => void {
+    return this.shared.state.observe(observer);
+  }
+
+  /**
+   * Stops handing tasks to the workers until `resume` is called. Idempotent. It also applies to runs that start during
+   * the pause, so it can be called before the first subscription.
+   *
+   * Tasks that workers already have are finished and delivered. The pool still pulls tasks until the queue is full, and
+   * cancellation, time limits and retry delays continue. `status$` shows the pause. `drain` and `terminate` end it if a
+   * run is active.
+   */
+  pause(): void {
+    this.shared.pause();
+  }
+
+  /** Ends a `pause`. Does nothing if the pool is not paused. */
+  resume(): void {
+    this.shared.resume();
+  }
+
+  /**
+   * Stops pulling tasks from the scheduler, finishes and delivers those that were asked for or accepted, then completes.
+   * It does not error, because you asked for the early end, unless `waiting: 'cancel'` leaves it incomplete. Tasks that have
+   * not entered the queue after `stopTimeout` go to `onDropped`. A paused run is resumed. Does nothing if no run is active.
+   *
+   * ```marbles
+   * drain(): what was taken is finished
+   *
+   * scheduler  (abc)---de----------------
+   * drain()    -----------!--------------
+   * worker 1   a========d====------------
+   * worker 2   b=======c=====e=======----
+   * pool$      --------BA----(CD)----(E|)
+   * ```
+   */
+  drain(options?: CloseOptions): void {
+    if (cancelsWaiting(options)) this.shared.giveUp(withCause(DRAIN_CALLED));
+    else this.shared.drain();
+  }
+
+  /**
+   * Cancels all tasks at once. Workers have `stopTimeout` to abort their tasks and run `teardown`, then they are ended
+   * by force. When all workers have stopped, the Observable errors with `reason`. If every task was already settled and
+   * only the workers had to stop, it ends as it would have without this call.
+   *
+   * @param reason - default: an `AbortError`.
+   * @returns a promise that resolves when all workers have stopped, or at once if no run is active. Subscribing again
+   * starts a new run.
+   */
+  terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
+    return new Promise((resolve) => this.shared.terminate(reason, resolve));
+  }
+}

@@ -1,0 +1,131 @@
+import type { Source } from '../../base/contract/source.js';
+import type { FeedId } from '../../base/contract/task.js';
+import type { QueueKind, TaskQueue } from '../../base/contract/task-queue.js';
+import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import type { FeedPorts } from '../../dispatch/feed-ports.js';
+import type { Call, PromiseSink } from '../../results/promise-sink.js';
+import type { ReuseWatch } from '../reused-task-warning.js';
+import { AbortableCalls } from './abort-calls.js';
+
+/** Id of the feed that holds the `run()` calls that name no solver. It has no scheduler, so it is not a member of the quorum. */
+export const RUN_FEED: FeedId = 0;
+export const NO_SOURCE: Source = { request: () => undefined, close: () => undefined, dropped: 0 };
+export const FIFO: QueueKind = { ranked: false, keyed: false, ordered: false };
+/** Number of workers that may be lost while they run the same `run()` call. */
+const CALL_ATTEMPTS = 3;
+
+/** Runs all single tasks of one solver (`run()` calls) as one feed, which is opened by the first call. */
+export class RunCalls {
+  readonly feed: FeedId;
+  readonly solver: string | undefined;
+  private count = 0;
+  private readonly dispatcher: Dispatcher;
+  private readonly sink: PromiseSink;
+  private readonly now: () => number;
+  private readonly childMarks: FeedPorts['marks'];
+  private readonly signals: AbortableCalls;
+  private readonly reuse: ReuseWatch | undefined;
+
+  constructor(
+    dispatcher: Dispatcher,
+    sink: PromiseSink,
+    now: () => number,
+    feed: FeedId,
+    solver: string | undefined,
+    childMarks: FeedPorts['marks'],
+    reuse?: ReuseWatch,
+  ) {
+    this.reuse = reuse;
+    this.childMarks = childMarks;
+    this.feed = feed;
+    this.solver = solver;
+    this.dispatcher = dispatcher;
+    this.sink = sink;
+    this.now = now;
+    this.signals = new AbortableCalls((indices, reason) => this.cancel(indices, reason));
+  }
+
+  get pending(): number {
+    return this.sink.pending;
+  }
+
+  /** Index of the next call in the feed. */
+  get next(): number {
+    return this.count;
+  }
+
+  add(value: unknown, call: Call, queue: () => TaskQueue): void {
+    if (this.count === 0) this.open(queue(), call.label);
+    const index = this.count++;
+    const { signal, timeout, transfer } = call;
+    this.sink.expect(index, signal ? this.signals.watch(call, signal, index) : call);
+    this.dispatcher.apply({
+      type: 'pulled',
+      feed: this.feed,
+      values: [value],
+      marks: call.marks && [call.marks],
+      timeout,
+      transfer,
+      delay: call.delay,
+      cancellable: signal !== undefined || call.progress !== undefined,
+      at: this.now(),
+    });
+  }
+
+  private cancel(aborted: readonly number[], reason: unknown): void {
+    this.reuse?.forget();
+    const indices: number[] = [];
+    for (const index of aborted) {
+      if (this.dispatcher.spares(this.feed, index, reason)) this.sink.rejectEarly(index, reason);
+      else indices.push(index);
+    }
+    this.dispatcher.apply({ type: 'tasks-cancelled', feed: this.feed, indices, reason, at: this.now() });
+  }
+
+  /** Ends the feed: no more calls will come. */
+  end(): void {
+    this.dispatcher.apply({ type: 'source-ended', feed: this.feed });
+  }
+
+  cancelAll(reason: unknown): void {
+    this.dispatcher.apply({ type: 'feed-cancelled', feed: this.feed, reason, at: this.now() });
+  }
+
+  private open(queue: TaskQueue, label: string | undefined): void {
+    const { reuse } = this;
+    this.dispatcher.open(
+      {
+        id: this.feed,
+        solver: this.solver,
+        queue,
+        label,
+        adopt:
+          reuse &&
+          ((task) => {
+            reuse.handed(task.value);
+            reuse.queued(task);
+          }),
+        window: 0,
+        resultCapacity: Number.POSITIVE_INFINITY,
+        maxAttempts: CALL_ATTEMPTS,
+        timeout: undefined,
+        rerun: undefined,
+        hasTimeouts: true,
+      },
+      {
+        ...this.sink,
+        source: NO_SOURCE,
+        solver: this.solver,
+        marks: this.childMarks,
+        progress: ({ index }, value) => {
+          try {
+            this.sink.report(index, value);
+          } catch (error) {
+            this.cancel([index], error);
+          }
+        },
+        fatal: () => undefined,
+      },
+    );
+  }
+}

@@ -1,0 +1,56 @@
+import type { SchedulerLike } from 'rxjs';
+import { inlineLinks } from '#inline';
+import { carriers, lingeringThreads, openLogs, warnOnce } from '#platform';
+import { cloneOption } from '../base/serialization/clone-option.js';
+import type { OpenLink } from '../crew/link/link.js';
+import { threadLinks } from '../crew/link/thread/thread-link.js';
+import { windowLinks } from '../crew/link/window-link.js';
+import { fairClock, rxjsClock, wallClock } from '../platform/clocks.js';
+import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
+import { checkWindowLimits } from './options/window-option-rules.js';
+
+/**
+ * Returns the function that starts the workers of a pool. Each pool needs its own.
+ *
+ * @throws OptionError: `setupData` cannot be cloned, so no worker could receive it, or `window` contradicts another option.
+ */
+export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
+  const open = linksTo(worker, options);
+  if (!options.window) return open;
+  checkWindowLimits(options, options.window.size);
+  return windowLinks(open);
+}
+
+function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
+  const { concurrency, startTimeout, recycle, checkClones } = options;
+  const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
+  const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
+  const setupData = cloneOption('setupData', options.setupData, rules);
+  const linkConfig = { concurrency, setupData, reportsMemory, ...rules };
+  if (worker.kind === 'inline') {
+    if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
+    const { faults, links = inlineLinks } = worker;
+    return links({ ...linkConfig, module: worker as never, faults, clock: clockOf(worker) });
+  }
+  const logs = openLogs?.(options.logs);
+  const lingering = lingeringThreads?.(options, wallClock);
+  const open = threadLinks({
+    ...linkConfig,
+    source: worker,
+    thread: { ...options, logs },
+    startTimeout,
+    clock: fairClock,
+    lingering,
+    openCarrier: carriers?.(worker, options),
+    logs: options.logs,
+  });
+  return Object.assign(open, { lingering, logs });
+}
+
+const INLINE_WARNING =
+  'The worker is a function with parameters, so it runs on this thread. For threads, give a worker file: ' +
+  "new URL('./solve.worker.js', import.meta.url). In tests, use inlineWorker of rearguard/testing.";
+
+/** Returns the clock of a pool with such workers. Without threads, it is one that can be virtual. */
+export const clockOf = ({ kind }: Pick<CheckedWorker, 'kind'>): SchedulerLike =>
+  kind === 'inline' ? rxjsClock : wallClock;

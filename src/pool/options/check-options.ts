@@ -1,0 +1,157 @@
+import type {
+  OpenPoolOptions,
+  PoolOptions,
+  SolveOptions,
+  WorkerPoolOptions,
+} from '../../base/contract/pool-options.js';
+import type { Scheduler } from '../../base/contract/scheduler.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
+import {
+  callable,
+  checkAll,
+  need,
+  nonNegativeMs,
+  or,
+  type Rule,
+  type Rules,
+  reading,
+  text,
+  whole,
+} from '../../platform/option-rules.js';
+import { type CheckedPoolOptions, poolRules } from './pool-option-rules.js';
+import { routingRules } from './routing-option-rules.js';
+import {
+  type CheckedSolveOptions,
+  type CheckedTaskOptions,
+  checkCombination,
+  label,
+  solveRules,
+  taskRules,
+} from './solve-option-rules.js';
+import { fitToWindows } from './window-option-rules.js';
+
+export { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
+export type { CheckedPoolOptions } from './pool-option-rules.js';
+export type { CheckedSolveOptions, CheckedTaskOptions } from './solve-option-rules.js';
+
+/** `WorkerPoolOptions` with their defaults. Can be used as `CheckedPoolOptions` and as `CheckedSolveOptions`. */
+export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
+  CheckedSolveOptions<T, R> & { readonly scheduler: Scheduler<T>; readonly worker: CheckedWorker<T, R> };
+
+/**
+ * Checks the options of a pool before any thread is started.
+ *
+ * @param options - `undefined` means all defaults
+ * @param defaults - `size`: the default number of workers
+ * @throws OptionError: an option is unknown or invalid; the first one found
+ */
+export function checkPoolOptions(options: PoolOptions | undefined, defaults: { size: number }): CheckedPoolOptions {
+  return checkAll(options, poolRules(defaults));
+}
+
+/** Checks the options of `openPool`: those of a pool, and how many calls may wait. Works like `checkPoolOptions`. */
+export function checkOpenPoolOptions(
+  options: OpenPoolOptions | undefined,
+  defaults: { size: number },
+): CheckedPoolOptions {
+  return checkAll(options, { ...poolRules(defaults), maxQueue: or<number>(whole(0)), ...routingRules() });
+}
+
+/**
+ * Checks the options of one stream of tasks.
+ *
+ * @param options - `undefined` means all defaults
+ * @throws OptionError: an option is unknown or invalid; the first one found
+ */
+export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSolveOptions<T, R> {
+  return checkCombination(checkAll(options, solveRules<T, R>()));
+}
+
+/**
+ * Checks the options of one stream of outcomes. They are those of a stream of tasks without `deadLetters`,
+ * `processResult` and `onOutcome`, which apply only to results.
+ *
+ * @param options - `undefined` means all defaults
+ * @throws OptionError: an option is unknown, invalid, or not supported by `outcomes()`; the first one found
+ */
+export function checkOutcomesOptions<T, R>(options?: SolveOptions<T, R>): CheckedSolveOptions<T, R> {
+  const checked = checkSolveOptions<T, R>(options);
+  for (const [option, instead] of OF_RESULTS) {
+    const given = checked[option];
+    if (given === undefined) continue;
+    throw new OptionError(option, given, `${option} is not an option of outcomes(): ${instead}, or use solve()`);
+  }
+  return checked;
+}
+
+const OF_RESULTS = [
+  ['deadLetters', 'failed tasks are among the outcomes, as those with status "failed"'],
+  ['processResult', 'process the value of each outcome with status "done" where you consume them'],
+  ['onOutcome', 'it emits what that would get'],
+] as const;
+
+const TASK_RULES = /* @__PURE__ */ taskRules<never>();
+const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
+const ALL_TASK_RULES = /* @__PURE__ */ (() => ({
+  ...TASK_RULES,
+  key: value,
+  affinity: value,
+  id: or(text),
+  priority: or(need('a finite number', Number.isFinite)),
+  delay: or(nonNegativeMs),
+  on: or(label),
+  onProgress: or(callable()),
+}))();
+
+/** Each rule costs time in every call, so calls with only the common options are spared the others. */
+function rulesOfCall(options: object | undefined): typeof TASK_RULES {
+  if (options?.constructor !== Object) return ALL_TASK_RULES;
+  for (const name in options) if (!(name in TASK_RULES)) return ALL_TASK_RULES;
+  return TASK_RULES;
+}
+
+/**
+ * Checks the options of one task.
+ *
+ * @param options - `undefined` means all defaults
+ * @throws OptionError: an option is unknown or invalid; the first one found
+ */
+export function checkTaskOptions<T>(
+  options?: { [K in keyof CheckedTaskOptions]?: CheckedTaskOptions<T>[K] | undefined },
+): CheckedTaskOptions<T> {
+  return checkAll(options, reading('options', options, () => rulesOfCall(options)) as Rules<CheckedTaskOptions<T>>);
+}
+
+/**
+ * Checks the options of `workerPool`, including that scheduler and worker are present. The kind of the scheduler is
+ * checked later, when its source is made.
+ *
+ * @param defaults - as in `checkPoolOptions`
+ * @param allowedProtocols - as in `checkWorker`
+ * @throws OptionError: an option is missing, unknown or invalid; the first one found
+ */
+export function checkWorkerPoolOptions<T, R>(
+  options: WorkerPoolOptions<T, R>,
+  defaults: { size: number },
+  allowedProtocols: readonly string[],
+): CheckedWorkerPoolOptions<T, R> {
+  const checked = checkAll<CheckedWorkerPoolOptions<T, R>>(options, {
+    scheduler: schedulerRule<T>(),
+    worker: (given) => checkWorker<T, R>(given, allowedProtocols),
+    ...poolRules(defaults),
+    ...solveRules<T, R>(),
+  });
+  return fitToWindows(checked, checkCombination(checked), options);
+}
+
+export const schedulerRule =
+  <T>(): Rule<Scheduler<T>> =>
+  (given, option) => {
+    if (given !== undefined && given !== null) return given as Scheduler<T>;
+    throw new OptionError(
+      option,
+      given,
+      'scheduler is missing: give an iterable, an Observable, or a function that makes one',
+    );
+  };

@@ -1,0 +1,73 @@
+import { whyUnsupported } from '#platform';
+import type { PoolOptions } from '../../base/contract/pool-options.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import {
+  type Checked,
+  isRecord,
+  megabytes,
+  need,
+  nested,
+  nonNegativeMs,
+  oneOf,
+  or,
+  type Rule,
+  type Rules,
+  refusal,
+  text,
+} from '../../platform/option-rules.js';
+
+/** The options that have an effect only in Node, Bun and Deno, with their defaults. */
+export type CheckedNodeOptions = Checked<
+  Pick<PoolOptions, 'lingerTimeout' | 'isolation' | 'resourceLimits' | 'execArgv' | 'cwd' | 'logs'>,
+  'resourceLimits' | 'execArgv' | 'cwd'
+> & { readonly env: Readonly<Record<string, string>> | undefined };
+
+const stack: Rule<number | undefined> = or(
+  need('a number from 0.5', (given) => Number.isFinite(given) && given >= 0.5),
+);
+
+const env: Rule<Record<string, string>> = (given, option) => {
+  if (!isRecord(given)) throw refusal(option, given, 'an object of strings');
+  // A variable whose value is `undefined` would reach a Node worker as the text "undefined".
+  const set = Object.entries(given).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(set.map(([name, value]) => [name, text(value, `${option}.${name}`)]));
+};
+
+/** Refuses a valid option that workers cannot have in this runtime. */
+const ifSupported =
+  <V>(rule: Rule<V>): Rule<V> =>
+  (given, option) => {
+    const value = rule(given, option);
+    const why = whyUnsupported(option as Parameters<typeof whyUnsupported>[0], value);
+    // The environment may contain secrets, and an uncaught error is printed with all that it has.
+    if (why) throw new OptionError(option, option === 'env' ? undefined : given, why);
+    return value;
+  };
+
+/** The rules for these options. Their other form, for browsers, is `no-node-option-rules.ts`. */
+export const nodeRules: Rules<CheckedNodeOptions> = {
+  lingerTimeout: or(nonNegativeMs, 30_000),
+  isolation: or(ifSupported(oneOf('thread', 'process')), 'thread'),
+  resourceLimits: or(
+    ifSupported(
+      nested({
+        maxOldGenerationSizeMb: megabytes,
+        maxYoungGenerationSizeMb: megabytes,
+        codeRangeSizeMb: megabytes,
+        // With less, Node ends the whole process.
+        stackSizeMb: stack,
+      }),
+    ),
+  ),
+  env: or(ifSupported(env)),
+  execArgv: or(
+    ifSupported(
+      need(
+        'an array of strings',
+        (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'string'),
+      ),
+    ),
+  ),
+  cwd: or(text),
+  logs: or(ifSupported(oneOf('inherit', 'capture', 'ignore')), 'inherit'),
+};

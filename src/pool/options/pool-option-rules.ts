@@ -1,0 +1,90 @@
+import { nodeRules } from '#node-option-rules';
+import { isDevelopment } from '#platform';
+import type { PoolOptions, Rate, Recycle } from '../../base/contract/pool-options.js';
+import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import {
+  byteCount,
+  type Checked,
+  flag,
+  isRecord,
+  isWhole,
+  megabytes,
+  milliseconds,
+  need,
+  nested,
+  nonNegativeMs,
+  or,
+  type Rule,
+  type Rules,
+  refusal,
+  text,
+  whole,
+} from '../../platform/option-rules.js';
+import type { CheckedNodeOptions } from './node-option-rules.js';
+import type { RoutingOptions } from './routing-option-rules.js';
+import { type CheckedWindow, windowRule } from './window-option-rules.js';
+
+/** `PoolOptions` with their defaults. */
+export type CheckedPoolOptions = Checked<
+  Omit<PoolOptions, 'size' | 'recycle' | 'window' | keyof CheckedNodeOptions>,
+  'queueBytes' | 'rate' | 'setupData'
+> &
+  RoutingOptions &
+  CheckedNodeOptions & {
+    /** Only for pools that take `run()` calls. Undefined: no limit. */
+    readonly maxQueue?: number | undefined;
+    readonly window: CheckedWindow | undefined;
+    readonly size: { readonly min: number; readonly max: number };
+    readonly recycle: Checked<Recycle, Exclude<keyof Recycle, 'overlap'>>;
+  };
+
+const range = nested({ min: whole(0), max: whole(1) });
+
+const size: Rule<CheckedPoolOptions['size']> = (given, option) => {
+  if (isWhole(given, 1)) return { min: given, max: given };
+  if (!isRecord(given)) throw refusal(option, given, 'a whole number from 1, or { min, max }');
+  const { min, max } = range(given, option);
+  if (max < min) throw refusal(`${option}.max`, max, `at least ${option}.min, ${min}`);
+  return { min, max };
+};
+
+const NEVER: CheckedPoolOptions['recycle'] = {
+  afterTasks: undefined,
+  afterMs: undefined,
+  aboveHeapMb: undefined,
+  aboveRssMb: undefined,
+  overlap: true,
+};
+
+/** The rules for the options of a pool. `defaults.size` is the default number of workers. */
+export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions> => ({
+  size: or(size, { min: defaults.size, max: defaults.size }),
+  spareWorkers: or(whole(0), 16),
+  concurrency: or(whole(1), 1),
+  queueCapacity: or(whole(1), 1024),
+  queueBytes: or(byteCount),
+  batch: or(
+    need('"auto" or a whole number from 1', (given) => given === 'auto' || isWhole(given, 1)),
+    'auto',
+  ),
+  window: or(windowRule()),
+  rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
+  startTimeout: or(milliseconds, DEFAULT_PATIENCE.startTimeout),
+  stopTimeout: or(milliseconds, DEFAULT_PATIENCE.stopTimeout),
+  idleTimeout: or(milliseconds, 10_000),
+  grace: or(nonNegativeMs, 1_000),
+  recycle: or(
+    nested<CheckedPoolOptions['recycle']>({
+      afterTasks: or(whole(1)),
+      afterMs: or(milliseconds),
+      aboveHeapMb: megabytes,
+      aboveRssMb: megabytes,
+      overlap: or(flag, true),
+    }),
+    NEVER,
+  ),
+  ...nodeRules,
+  name: or(text, 'rearguard'),
+  setupData: (given) => given,
+  checkClones: (given, option) => (given === undefined ? isDevelopment() : flag(given, option)),
+});

@@ -1,0 +1,83 @@
+import type { PerKey, Rate, SolveOptions } from '../../base/contract/pool-options.js';
+import type { Routing } from '../../base/contract/task-queue.js';
+import {
+  flag,
+  isWhole,
+  milliseconds,
+  need,
+  nested,
+  nonNegativeMs,
+  or,
+  type Rules,
+  refusal,
+  whole,
+} from '../../platform/option-rules.js';
+
+/** The options that a stream has for its tasks, and an open pool for its calls. */
+export interface RoutingOptions {
+  readonly perKey?: PerKey | undefined;
+  readonly patience?: number | undefined;
+}
+
+export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; rate: Rate | undefined }> => ({
+  concurrency: or(
+    need<number>(
+      'a whole number from 1, or Infinity',
+      (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
+    ),
+    concurrency,
+  ),
+  rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
+});
+
+export const routingRules = (): Rules<Required<RoutingOptions>> => ({
+  perKey: or(
+    nested<PerKey>({
+      ...limitRules(undefined),
+      fair: or(flag),
+    }),
+  ),
+  patience: or(nonNegativeMs),
+});
+
+/** Applies the defaults. */
+export function routingOf({ perKey = {}, patience = 100 }: RoutingOptions): Routing {
+  const { concurrency = 1, rate, fair = false } = perKey;
+  return { concurrency, rate, fair, patience };
+}
+
+type StreamOptions = RoutingOptions & { readonly [K in 'key' | 'affinity' | 'ordered']?: unknown };
+
+/** @throws OptionError: an option of a stream lacks the one that it refines, or contradicts another */
+export function checkRouting({ key, perKey, affinity, patience, ordered }: StreamOptions): void {
+  if (perKey && !key) throw refusal('key', key, 'a function that returns the key of a task where there is perKey');
+  if (patience !== undefined && !affinity) throw refusal('patience', patience, 'left out where there is no affinity');
+  if (perKey?.fair && ordered)
+    throw refusal('perKey.fair', true, 'left out where results come in the order of their tasks');
+}
+
+/**
+ * Returns the options in which the stream behind `pool.map` differs from others.
+ *
+ * @throws OptionError: an option would change the order of the array
+ */
+export function mapOptions<T, R, P>(
+  options: SolveOptions<T, R, P> = {},
+): { ordered: true; resultCapacity?: number; resultBytes?: number } {
+  const {
+    ordered = true,
+    priority,
+    journal,
+    processResult,
+    resultCapacity,
+    resultBytes = Number.POSITIVE_INFINITY,
+  } = options;
+  const wanted = 'left out of map(), which returns all results in the order of their tasks (use solve() or iterate())';
+  if (!ordered) throw refusal('ordered', ordered, wanted);
+  if (priority) throw refusal('priority', priority, wanted);
+  if (journal) throw refusal('journal', journal, wanted);
+  checkRouting({ ...options, ordered });
+  // The array keeps every result anyway, so a slow task need not hold up the workers.
+  if (processResult) return { ordered };
+  return resultCapacity ? { ordered, resultBytes } : { ordered, resultBytes, resultCapacity: 2 ** 30 };
+}

@@ -1,0 +1,167 @@
+import type { Rerun, Retry, SolveOptions } from '../../base/contract/pool-options.js';
+import type { Overflow } from '../../base/contract/source.js';
+import type { TransferList } from '../../base/contract/transfer-list.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import {
+  byteCount,
+  type Checked,
+  callable,
+  flag,
+  isDuration,
+  LONGEST_MS,
+  milliseconds,
+  need,
+  nested,
+  oneOf,
+  or,
+  type Rule,
+  type Rules,
+  refusal,
+  text,
+  whole,
+} from '../../platform/option-rules.js';
+import { checkRouting, routingRules } from './routing-option-rules.js';
+
+/** `SolveOptions` with their defaults. */
+export type CheckedSolveOptions<T, R> = Checked<
+  Omit<SolveOptions<T, R>, 'overflow'>,
+  | 'solver'
+  | 'deadLetters'
+  | 'key'
+  | 'perKey'
+  | 'affinity'
+  | 'patience'
+  | 'priority'
+  | 'processResult'
+  | 'transferTask'
+  | 'signal'
+  | 'timeout'
+  | 'retry'
+  | 'total'
+  | 'journal'
+  | 'id'
+  | 'on'
+  | 'onProgress'
+  | 'onDropped'
+  | 'onOutcome'
+  | 'payload'
+> & {
+  /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
+  readonly growsWithSlots?: boolean | undefined;
+  readonly overflow: Overflow & { readonly strategy: NonNullable<Overflow['strategy']> };
+};
+
+type CheckedOverflow = CheckedSolveOptions<unknown, unknown>['overflow'];
+
+export const overflowRule: Rule<CheckedOverflow> = (given = {}, option) =>
+  nested<CheckedOverflow>({
+    strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer'), 'error'),
+    bytes: or(byteCount),
+    limit: or(whole(0)),
+  })(given, option);
+
+const isSignal = (given: Partial<AbortSignal> | null): boolean =>
+  typeof given?.aborted === 'boolean' &&
+  typeof given.addEventListener === 'function' &&
+  typeof given.removeEventListener === 'function';
+
+/** An abort signal of any realm or polyfill, recognised by its members. */
+const abortSignal: Rule<AbortSignal> = (given, option) => {
+  if (isSignal(given as Partial<AbortSignal> | null)) return given as AbortSignal;
+  const { signal } = (given ?? {}) as { signal?: Partial<AbortSignal> | null };
+  const wanted = isSignal(signal ?? null) ? 'an AbortSignal (give its "signal")' : 'an AbortSignal';
+  throw refusal(option, given, wanted);
+};
+
+const retry = <T>(): Rule<Retry<T>> =>
+  nested<Retry<T>>({
+    attempts: whole(1),
+    delay: or(
+      need<NonNullable<Retry<T>['delay']>>(
+        `a number of milliseconds from 0, up to ${LONGEST_MS}, or a function that returns one`,
+        (given) => typeof given === 'function' || isDuration(given),
+      ),
+      0,
+    ),
+    when: or(callable<NonNullable<Retry<T>['when']>>()),
+  });
+
+/** A time, or a function that returns one. The function is wrapped, so that what it returns is checked too. */
+const timeLimit =
+  <T>(): Rule<NonNullable<SolveOptions<T, unknown>['timeout']>> =>
+  (given, option) =>
+    typeof given === 'function' ? (task: T) => or(milliseconds)(given(task), option) : milliseconds(given, option);
+
+export const label: Rule<string> = need('a label, such as "gpu"', (given) => typeof given === 'string' && given);
+
+/**
+ * Refuses options that are valid alone but not together.
+ *
+ * @throws OptionError: `ordered` with `priority`. Tasks with a high priority would finish first, then wait for all
+ * earlier tasks and fill `resultCapacity`.
+ */
+export function checkCombination<O extends Pick<CheckedSolveOptions<unknown, unknown>, 'ordered' | 'priority'>>(
+  options: O,
+): O {
+  checkRouting(options);
+  if (!options.ordered || !options.priority) return options;
+  const message =
+    'ordered must be left out where there is a priority: results come in the order of the tasks, or by rank';
+  throw new OptionError('ordered', true, message);
+}
+
+/** The rules for the options of one stream of tasks. */
+export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
+  solver: or(text),
+  deadLetters: or(
+    need('an observer with a next function', (given: { next?: unknown } | null) => typeof given?.next === 'function'),
+  ),
+  processResult: or(callable()),
+  resultCapacity: or(whole(1), 1024),
+  resultBytes: or(byteCount, 64 * 2 ** 20),
+  transferTask: or(callable()),
+  overflow: overflowRule,
+  signal: or(abortSignal),
+  total: or(whole(0)),
+  maxAttempts: or(whole(1), 3),
+  timeout: or(timeLimit<T>()),
+  retry: or(retry<T>()),
+  ordered: or(flag, false),
+  key: or(callable()),
+  affinity: or(callable()),
+  ...routingRules(),
+  priority: or(callable()),
+  processConcurrency: or(whole(1), 1),
+  rerun: or(oneOf<Rerun>('skip', 'repeat', 'fail'), 'skip'),
+  journal: or(need('a journal, such as fileJournal(path)', (given: { follow?: unknown } | null) => given?.follow)),
+  id: or(callable()),
+  on: or(label),
+  onProgress: or(callable()),
+  onDropped: or(callable()),
+  onOutcome: or(callable()),
+  payload: or(callable()),
+});
+
+/** Options of one task, with their defaults. */
+export interface CheckedTaskOptions<T = unknown> {
+  readonly solver: string | undefined;
+  readonly signal: AbortSignal | undefined;
+  readonly transfer: TransferList;
+  readonly timeout: number | undefined;
+  readonly retry: Retry<T> | undefined;
+}
+
+/** The rules for the options of one task. */
+export const taskRules = <T>(): Rules<CheckedTaskOptions<T>> => ({
+  solver: or(text),
+  signal: or(abortSignal),
+  timeout: or(milliseconds),
+  retry: or(retry<T>()),
+  transfer: or(
+    need(
+      'an array of what can be transferred',
+      (given: unknown) => Array.isArray(given) && given.every((each) => Object(each) === each),
+    ),
+    [],
+  ),
+});

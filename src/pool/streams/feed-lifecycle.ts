@@ -1,0 +1,426 @@
+import type { Subscription } from 'rxjs';
+import { warn } from '#platform';
+import type { MemberState } from '../../base/contract/quorum.js';
+import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
+import type { FeedId, Task } from '../../base/contract/task.js';
+import type { QueueKind, TaskQueue } from '../../base/contract/task-queue.js';
+import { asSourceError } from '../../base/errors/as-source-error.js';
+import { describeThrown } from '../../base/errors/describe-thrown.js';
+import type { StreamCounts } from '../../base/errors/error-classes.js';
+import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
+import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import type { PoolMembership } from '../../quorum/pool-members.js';
+import type { MemberHandle } from '../../quorum/quorum-members.js';
+import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
+import { NO_SOURCE } from '../calls/run-calls.js';
+import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
+import { ReuseWatch } from '../reused-task-warning.js';
+import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
+import { type EarlyEnd, incompleteError } from './incomplete-stream-error.js';
+import { OutcomeRelay } from './outcome-relay.js';
+
+/** The parts of the pool that a feed uses. */
+export interface FeedPool extends ByteLimitOptions {
+  readonly dispatcher: Dispatcher;
+  readonly membership: PoolMembership;
+  /** Maximum number of unsettled tasks that a feed requests from its source. */
+  readonly window: number;
+  /** Limits for schedulers that run in threads of their own. */
+  readonly patience: SourceStartOptions;
+  queue(kind: QueueKind): TaskQueue;
+  now(): number;
+  /** Runs `work` after so many milliseconds. */
+  after(ms: number, work: () => void): Subscription;
+  /** Returns why the workers cannot solve a stream, as far as that is known. */
+  refusal(request: FeedRequest): Ending;
+  /** Called when the scheduler of the mission has finished; may be called more than once. */
+  finished(): void;
+}
+
+/**
+ * Runs one stream of tasks from its opening to its end. It decides which cause ended the stream first and what the
+ * consumer is told.
+ *
+ * There may be a hundred thousand feeds at a time, so each is one object with methods: closures took three times the
+ * memory.
+ */
+export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
+  readonly id: FeedId;
+  readonly request: FeedRequest;
+  /** All tasks are settled and delivered, and the scheduler is gone. */
+  hasEnded = false;
+  onReleaseError: FeedHandle['onReleaseError'];
+  private readonly pool: FeedPool;
+  private readonly ended: (feed: FeedLifecycle) => void;
+  private readonly sink: ResultSink;
+  /** Set once all tasks are to be cancelled, with the reason. */
+  private cancelReason: Ending;
+  /** The error of the stream waits for the results that came before it. */
+  private isFailing = false;
+  /** Set while a drain waits for tasks that the scheduler was asked for. */
+  private drainTimer: Subscription | undefined;
+  /** Set while a cancelled stream waits for the functions that take its outcomes. */
+  private cancelTimer: Subscription | undefined;
+  private stopper: AbortController | undefined;
+  /** The source has ended, or takes nothing new. */
+  private isStopping = false;
+  private hasSourceEnded = false;
+  /** The user has ended the stream early, and it finishes its tasks. */
+  private isDrained = false;
+  private isReleasing = false;
+  private isAbandoned = false;
+  private sourceFailure: Ending;
+  private earlyEnd: EarlyEnd | undefined;
+  private isAtEnd = false;
+  private counts: StreamCounts | undefined;
+  private givenUp: unknown[] | undefined;
+  /** Number of values that did not become tasks because an option threw. */
+  private refused = 0;
+  /** Every task has its outcome, and the consumer has received all of them. */
+  private isDelivered = false;
+  /** The scheduler runs in another thread and is not gone yet. */
+  private isSchedulerAlive = false;
+  private opened = false;
+  private endedWhileOpening = false;
+  private source: Source | undefined;
+  /** Closes the source while it is still being opened. */
+  private openingSource: Pick<Source, 'close'> | undefined;
+  private stopListening: (() => void) | undefined;
+  private member: MemberHandle | undefined;
+
+  /** `ended` is called once, when all tasks are delivered and the scheduler is gone. */
+  constructor(id: FeedId, request: FeedRequest, pool: FeedPool, ended: (feed: FeedLifecycle) => void) {
+    this.id = id;
+    this.request = request;
+    this.pool = pool;
+    this.ended = ended;
+    this.cancelReason = abortedBy(request.signal) ?? pool.refusal(request);
+    this.sink = request.sink(this);
+  }
+
+  /** Number of values that the scheduler has dropped so far. */
+  get dropped(): number {
+    return this.refused + (this.source?.dropped ?? 0);
+  }
+
+  get outlet(): Stage['outlet'] {
+    return this.request.outlet ?? this.request.reader?.outlet;
+  }
+
+  get takesBatches(): boolean {
+    return true;
+  }
+
+  get stopSignal(): AbortSignal {
+    this.stopper ??= new AbortController();
+    return this.stopper.signal;
+  }
+
+  /** What the stream waits for, apart from its tasks. */
+  get awaited(): string | undefined {
+    if (this.isDelivered || this.drainTimer) return `the scheduler of stream ${this.id}`;
+    const feed = this.pool.dispatcher.state.feeds.get(this.id);
+    return feed?.unconsumed === 0 && feed.untold === 0
+      ? undefined
+      : `the consumer, deadLetters, onOutcome or processResult of stream ${this.id} to take its results`;
+  }
+
+  /** Opens the scheduler and starts the dispatch. */
+  open(): void {
+    const { request } = this;
+    // Listen before any user code runs: the scheduler itself may abort the signal.
+    if (request.signal && !this.cancelReason)
+      this.stopListening = onAbort(request.signal, (reason) => this.cancel(reason));
+    const { patience } = this.pool;
+    const reuse = patience.checkClones && !request.adopt ? new ReuseWatch() : undefined;
+    const source = this.cancelReason
+      ? NO_SOURCE
+      : request.open(new FeedIntake(this, reuse), { ...patience, stage: this });
+    this.source = source;
+    this.openingSource = undefined;
+    if (this.cancelReason) source.close();
+    if (source.watch) {
+      this.isSchedulerAlive = true;
+      source.watch((state) => {
+        this.reportScheduler(state);
+        this.isSchedulerAlive = state !== 'stopped' && state !== 'lost';
+        this.finishIfGone();
+      });
+    } else this.reportScheduler('busy');
+    this.startDispatch(source, reuse);
+    this.opened = true;
+    if (this.cancelReason) this.cancelTasks(this.cancelReason.error);
+    else if (this.endedWhileOpening) this.sourceEnded();
+  }
+
+  drain(early?: EarlyEnd): void {
+    if (this.isDelivered || this.cancelReason) return;
+    if (early && !early.isWanted) this.earlyEnd = early;
+    if (!early || early.isWanted) this.isAtEnd = true;
+    if (this.drainTimer) return;
+    const { pool, source, isStopping } = this;
+    this.isStopping = true;
+    this.isDrained ||= early !== undefined;
+    if (!isStopping) {
+      const hasMore = source?.drain?.();
+      // The source may have ended in that call, or cancelled the stream.
+      if (this.cancelReason) return;
+      if (hasMore && !this.hasSourceEnded)
+        this.drainTimer = pool.after(pool.patience.stopTimeout, () => this.closeSource());
+    }
+    if (this.drainTimer) this.stopper?.abort();
+    else this.closeSource();
+  }
+
+  cancel(reason: unknown): void {
+    if (this.isDelivered || this.cancelReason) return;
+    this.cancelReason = { error: reason };
+    // Close the source now: commands that are planned but not carried out yet must not pull more tasks.
+    (this.source ?? this.openingSource)?.close();
+    this.endDrainWait();
+    if (!this.hasSourceEnded) this.stopper?.abort();
+    this.request.outlet?.fail();
+    if (this.opened) this.cancelTasks(reason);
+    // A call of `processResult` may never return, or may itself wait for this.
+    if (this.isDelivered) return;
+    this.cancelTimer = this.pool.after(this.pool.patience.stopTimeout, () => {
+      this.mute(reason);
+      this.sink.giveUp?.(reason);
+    });
+  }
+
+  abandon(reason: unknown): void {
+    this.isAbandoned = true;
+    this.mute(reason);
+    this.cancel(reason);
+  }
+
+  /** Removes the scheduler from the quorum. The scheduler of a mission stays a member to the end. */
+  leaveQuorum(): void {
+    if (!this.request.isMission) this.member?.leave();
+  }
+
+  /** Called when the consumer takes results after they were delivered. */
+  consumed(count: number): void {
+    this.pool.dispatcher.apply({ type: 'consumed', feed: this.id, count });
+  }
+
+  waiting(count: number): void {
+    this.pool.dispatcher.apply({ type: 'untold', feed: this.id, count });
+  }
+
+  fatal(error: unknown): void {
+    // This error is about an earlier result than the error that waits.
+    if (this.isFailing) this.cancelReason = { error };
+    this.mute(error);
+    this.cancel(error);
+  }
+
+  failed(error: unknown): void {
+    if (this.isFailing) return;
+    if (this.isDelivered || this.cancelReason) return this.mute(error);
+    this.isFailing = true;
+    this.sink.mute(true, error);
+    this.cancel(error);
+  }
+
+  drained(): void {
+    if (this.isDelivered) return;
+    this.isDelivered = true;
+    this.stopListening?.();
+    this.cancelTimer?.unsubscribe();
+    const released = this.source?.released;
+    this.isReleasing = released !== undefined;
+    // Report the ending first: it decides whether the pool ends as stopped or failed. A mission waits for all members
+    // anyway. Without an error so far, the release of the scheduler may still bring one.
+    const isKnown = !released || this.cancelReason !== undefined;
+    if (this.request.isMission && isKnown) this.reportEnding();
+    if (!released) return this.finishIfGone();
+    void released.then(() => {
+      this.isReleasing = false;
+      if (this.request.isMission && !isKnown) this.reportEnding();
+      this.finishIfGone();
+    });
+  }
+
+  refuse(values: readonly unknown[], error: unknown): void {
+    this.refused += values.length;
+    this.drop(values, { error });
+  }
+
+  drop(values: readonly unknown[], cause: Ending = this.cancelReason): void {
+    this.sink.drop?.(values, cause ? cause.error : new DOMException('the task was dropped', 'AbortError'));
+    if (this.earlyEnd) this.givenUp = (this.givenUp ?? []).concat(values);
+    try {
+      this.request.dropped?.(values);
+    } catch (error) {
+      if (this.isDelivered || this.cancelReason) warn(`onDropped threw ${describeThrown(error)}`);
+      else this.failed(error);
+    }
+    const isTold = this.request.dropped || this.sink.drop;
+    if (isTold || !this.isDrained || cause || this.cancelReason || (this.earlyEnd && !this.hasEnded)) return;
+    warn(`a drain has left ${values.length} tasks of the scheduler unsolved. To get them, give the option onDropped`);
+  }
+
+  /** As in `for await`, an earlier error hides this one. */
+  releaseFailed(error: unknown): boolean {
+    if (this.hasEnded) return false;
+    if (this.isAbandoned) return this.onReleaseError?.(error) ?? false;
+    this.sourceFailure ??= { error: asSourceError(error) };
+    return true;
+  }
+
+  /** Records cancelled tasks for the error of a stream that was ended early. */
+  noteGivenUp(tasks: readonly Task[]): void {
+    if (!this.earlyEnd || this.cancelReason) return;
+    this.givenUp ??= [];
+    for (const { value } of tasks) this.givenUp.push(value);
+  }
+
+  noteCounts(counts: StreamCounts): void {
+    this.counts = counts;
+  }
+
+  opening(source: Pick<Source, 'close'>): void {
+    this.openingSource = source;
+  }
+
+  pulled(tasks: readonly unknown[]): void {
+    this.pool.dispatcher.pulled(this.id, tasks);
+  }
+
+  restored(tasks: Restored): void {
+    this.pool.dispatcher.apply({ type: 'restored', feed: this.id, tasks, at: this.pool.now() });
+  }
+
+  sourceFailed(error: unknown): void {
+    // That is how a scheduler obeys its signal.
+    if (!this.isStopping || !isAbortError(error)) this.sourceFailure = { error: asSourceError(error) };
+    this.sourceEnded();
+  }
+
+  sourceEnded(): void {
+    if (!this.opened) {
+      this.endedWhileOpening = true;
+      return;
+    }
+    if (this.cancelReason) return;
+    this.hasSourceEnded = true;
+    if (this.isStopping) return this.closeSource();
+    this.isStopping = true;
+    this.isAtEnd = true;
+    this.reportSchedulerDone();
+    this.pool.dispatcher.apply({ type: 'source-ended', feed: this.id });
+  }
+
+  private startDispatch(source: Source, reuse: ReuseWatch | undefined): void {
+    const { request, pool, id, sink } = this;
+    const { resultCapacity, maxAttempts, timeout, rerun } = request;
+    pool.dispatcher.open(
+      {
+        id,
+        solver: request.solver,
+        queue: pool.queue(request.queue),
+        window: pool.window,
+        growsWithSlots: request.growsWithSlots,
+        adopt: reuse ? (task) => reuse.queued(task) : request.adopt,
+        byteLimit: byteLimitOf(pool, source, request.queue),
+        resultCapacity,
+        resultBytes: request.resultBytes,
+        slots: pool.capacity,
+        maxAttempts,
+        timeout,
+        rerun,
+        ordered: request.queue.ordered,
+        hasTimeouts: timeout !== undefined || request.marksTimeouts === true,
+        label: request.label,
+      },
+      new OutcomeRelay(this, source, request, sink),
+    );
+  }
+
+  /** Ends a drain of the source. A loop may be waiting for the end, so all tasks that are left get room for their results. */
+  private closeSource(): void {
+    this.endDrainWait();
+    if (this.source?.isSpent?.()) this.isAtEnd = true;
+    this.reportSchedulerDone();
+    const makesRoom = this.isDrained && this.request.reader !== undefined;
+    this.pool.dispatcher.apply({ type: 'feed-drained', feed: this.id, makesRoom });
+    if (!this.hasSourceEnded) this.stopper?.abort();
+  }
+
+  private endDrainWait(): void {
+    this.drainTimer?.unsubscribe();
+    this.drainTimer = undefined;
+  }
+
+  /** Lets nothing more reach the consumer. */
+  private mute(reason: unknown): void {
+    this.isFailing = false;
+    this.sink.mute(false, (this.cancelReason ?? { error: reason }).error);
+  }
+
+  private cancelTasks(reason: unknown): void {
+    this.reportSchedulerDone();
+    const { dispatcher, now } = this.pool;
+    dispatcher.apply({ type: 'feed-cancelled', feed: this.id, reason, at: now() });
+  }
+
+  private reportSchedulerDone(): void {
+    if (!this.source?.watch) this.reportScheduler('stopped');
+    if (this.request.isMission) this.pool.finished();
+  }
+
+  private reportScheduler(state: MemberState): void {
+    if (this.member) this.member.report(state);
+    else this.member = this.pool.membership.addScheduler(this.id, state);
+  }
+
+  private reportEnding(): void {
+    this.request.ended(this.cancelReason ?? this.sourceFailure ?? this.incompleteEnding());
+  }
+
+  private incompleteEnding(): Ending {
+    const { earlyEnd, counts, isAtEnd, givenUp = [] } = this;
+    const error = earlyEnd && counts && incompleteError(earlyEnd, { counts, isAtEnd, givenUp });
+    return error && { error, isOrderly: true };
+  }
+
+  private finishIfGone(): void {
+    if (!this.isDelivered || this.isSchedulerAlive || this.isReleasing) return;
+    if (!this.request.isMission) this.reportEnding();
+    this.hasEnded = true;
+    this.ended(this);
+  }
+}
+
+/** Receives the tasks that the scheduler of a feed sends. */
+class FeedIntake implements SourceSink<unknown> {
+  readonly handovers: ReuseWatch | undefined;
+  private readonly feed: FeedLifecycle;
+
+  constructor(feed: FeedLifecycle, handovers: ReuseWatch | undefined) {
+    this.handovers = handovers;
+    this.feed = feed;
+  }
+
+  next(tasks: readonly unknown[]): void {
+    this.feed.pulled(tasks);
+  }
+
+  restored(tasks: Restored): void {
+    this.feed.restored(tasks);
+  }
+
+  end(): void {
+    this.feed.sourceEnded();
+  }
+
+  fail(error: unknown): void {
+    this.feed.sourceFailed(error);
+  }
+
+  opening(source: Pick<Source, 'close'>): void {
+    this.feed.opening(source);
+  }
+}

@@ -1,0 +1,123 @@
+import { inlineScheduler } from '#inline';
+import type { Scheduler } from '../../base/contract/scheduler.js';
+import type { OpenSource } from '../../base/contract/source.js';
+import { schedulerThread } from '../../crew/link/thread/scheduler-thread.js';
+import { markTasks } from '../../dispatch/queue/key-and-priority.js';
+import { retryAfter } from '../../dispatch/retry-policy.js';
+import { fairClock, rxjsClock } from '../../platform/clocks.js';
+import { makeSink, type ResultConsumer } from '../../results/make-sink.js';
+import type { InContext } from '../../results/result-sink.js';
+import type { StartScheduler } from '../../scheduler/adapters/from-thread.js';
+import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
+import { sourceOf } from '../../scheduler/open-scheduler.js';
+import { sourceInContext } from '../../scheduler/source-in-context.js';
+import type { CheckedSolveOptions } from '../options/check-options.js';
+import { routingOf } from '../options/routing-option-rules.js';
+import type { Ending, FeedRequest } from '../pool-types.js';
+import type { KeptStream, MakeSink, StreamJournal } from './stream-journal.js';
+
+/** Starts the scheduler of a `fromThread`, in a thread or inline. */
+const startScheduler: StartScheduler = (thread, data, patience, events) =>
+  thread.kind === 'inline'
+    ? inlineScheduler({ ...patience, tasks: thread.tasks, data, clock: rxjsClock }, events)
+    : schedulerThread({ ...patience, source: thread, data, clock: fairClock }, events);
+
+/** Where the results of a stream go, and in which form. */
+export type Destination = ResultConsumer & {
+  readonly inContext: InContext;
+  readonly isMission: boolean;
+  ended(ending: Ending): void;
+};
+
+/**
+ * Prepares a stream of tasks, which can be run as often as its scheduler can be started.
+ *
+ * @throws OptionError: `scheduler` is not a scheduler.
+ */
+export function streamOf<T, R>(
+  scheduler: Scheduler<T>,
+  options: CheckedSolveOptions<T, R>,
+): (to: Destination) => FeedRequest {
+  return streamFrom(sourceFor<T>(scheduler, options.overflow), options, scheduler);
+}
+
+/**
+ * Returns the function that opens a scheduler as a source.
+ *
+ * @throws OptionError: `scheduler` is not a scheduler.
+ */
+export function sourceFor<T>(
+  scheduler: Scheduler<T>,
+  overflow: CheckedSolveOptions<T, unknown>['overflow'],
+): OpenSource<T> {
+  return sourceOf<T>(scheduler, overflow, startScheduler).open;
+}
+
+/** Like `streamOf`, for a source instead of a scheduler. */
+export function streamFrom<T, R>(
+  open: OpenSource<T>,
+  options: CheckedSolveOptions<T, R>,
+  scheduler?: Scheduler<T>,
+): (to: Destination) => FeedRequest {
+  const { resultCapacity, maxAttempts, timeout, retry, rerun, transferTask, signal, ordered, key, priority, total } =
+    options;
+  const { perKey, affinity, onProgress, onDropped, payload } = options;
+  // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
+  const takesOneResult = (options.onOutcome && !options.processResult) || (options.id && !options.journal);
+  const timeoutOf = typeof timeout === 'function' ? timeout : undefined;
+  // With a journal, the id is the name of a task in the file.
+  const id = options.journal ? undefined : options.id;
+  const routing = (perKey ?? affinity ?? id) && routingOf(options);
+  const queue = { ranked: priority !== undefined, keyed: key !== undefined, ordered, routing };
+  const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf, transferTask });
+  const stream = { scheduler, open, options } as unknown as KeptStream;
+  const begin = (options.journal as StreamJournal | undefined)?.follow(stream);
+  return ({ inContext, isMission, ended, ...consumer }) => {
+    const kept = begin?.();
+    return {
+      open: sourceInContext(kept?.open ?? stream.open, inContext),
+      inContext,
+      solver: options.solver,
+      queue,
+      marks: marks && ((values) => callInContext(inContext, () => marks(values as T[]))),
+      payload: payload && ((value) => callInContext(inContext, () => payload(value as T))),
+      outlet: consumer.wanted === 'pulled values' ? undefined : consumer.consumer.outlet,
+      reader: consumer.wanted === 'pulled values' ? consumer.consumer : undefined,
+      resultCapacity,
+      resultBytes: options.resultBytes,
+      growsWithSlots: options.growsWithSlots,
+      total,
+      maxAttempts,
+      timeout: typeof timeout === 'number' ? timeout : undefined,
+      marksTimeouts: timeoutOf !== undefined,
+      label: options.on,
+      progress: onProgress && ((value, task) => inContext(() => onProgress(value, task as T))),
+      rerun: consumer.wanted === 'outcomes' || takesOneResult ? undefined : rerun,
+      retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),
+      dropped:
+        onDropped &&
+        ((tasks) =>
+          inContext(() => {
+            for (const task of tasks) onDropped(task as T);
+          })),
+      signal,
+      isMission,
+      sink(events) {
+        const make: MakeSink = (target, options, events) => makeSink(target, options, inContext, events);
+        return kept?.sink(make, consumer, events) ?? make(consumer, stream.options, events);
+      },
+      ended,
+    };
+  };
+}
+
+export function callInContext<A>(inContext: InContext, read: () => A): A {
+  let answer: A | undefined;
+  inContext(() => {
+    answer = read();
+  });
+  return answer as A;
+}
+
+/** Creates a source of tasks that are written to a `WritableStream`. */
+export const writtenStream: typeof fromWritableStream = fromWritableStream;

@@ -1,0 +1,137 @@
+import { captureContext } from '#platform';
+import { readingOutlet } from '../../base/interop/pause.js';
+import type { InContext, PullingConsumer, ResultBuffer } from '../../results/result-sink.js';
+import type { Ending, FeedHandle } from '../pool-types.js';
+
+/**
+ * Starts the stream. `ended` may be called before this returns. Returns undefined if the stream was refused; `ended`
+ * has received the reason then.
+ */
+export type BeginIteration = (
+  consumer: PullingConsumer,
+  inContext: InContext,
+  ended: (ending: Ending) => void,
+) => FeedHandle | undefined;
+
+interface PendingNext<R> {
+  resolve(step: IteratorResult<R, undefined>): void;
+  reject(error: unknown): void;
+}
+
+/**
+ * Iterates over the results of a stream, which is started by the first `next()`.
+ *
+ * Results that came before an error are returned before it. `next()` may be called again before the last call has
+ * settled: the calls are answered in order.
+ */
+export class ResultIterator<R> implements AsyncIterableIterator<R> {
+  /** See `endsReads`. */
+  readonly returnEndsReads = true;
+  private readonly beginStream: BeginIteration;
+  private readonly inContext: InContext | undefined;
+  private buffer: ResultBuffer | undefined;
+  private handle: FeedHandle | undefined;
+  private hasBegun = false;
+  /** What `next()` reports after the last buffered result; reported only once. */
+  private ending: Ending;
+  private isOver = false;
+  /** Set once the consumer has left, with the reason. */
+  private leaveReason: { readonly reason: unknown } | undefined;
+  /** Callbacks to run once the stream is over. */
+  private readonly onOver: (() => void)[] = [];
+  private readonly pendingNext: PendingNext<R>[] = [];
+  private readonly consumer = {
+    outlet: undefined as PullingConsumer['outlet'],
+    attach: (buffer: ResultBuffer): void => {
+      this.buffer = buffer;
+    },
+    arrived: (): void => this.settlePending(),
+  };
+
+  /**
+   * `inContext` is the async context in which the stream starts and runs. Default: the context of the first `next()`.
+   */
+  constructor(begin: BeginIteration, inContext?: InContext) {
+    this.beginStream = begin;
+    this.inContext = inContext;
+  }
+
+  /** Starts the stream unless it was started before. */
+  begin(): void {
+    if (this.hasBegun) return;
+    this.hasBegun = true;
+    this.handle = this.beginStream(this.consumer, this.inContext ?? captureContext(), (ending) => this.ended(ending));
+    // The consumer may have left while the stream was starting.
+    if (this.leaveReason) this.handle?.abandon(this.leaveReason.reason);
+  }
+
+  next(): Promise<IteratorResult<R, undefined>> {
+    this.consumer.outlet ??= readingOutlet();
+    return new Promise((resolve, reject) => {
+      this.pendingNext.push({ resolve, reject });
+      if (!this.leaveReason) this.begin();
+      this.settlePending();
+    });
+  }
+
+  /** Cancels all unsettled tasks. Resolves once the scheduler is released, or rejects with what it throws then. */
+  async return(): Promise<IteratorResult<R, undefined>> {
+    let failure: Ending;
+    if (this.handle && !this.leaveReason)
+      this.handle.onReleaseError = (error) => {
+        failure ??= { error };
+        return true;
+      };
+    await this.leave(new DOMException('the consumer left the loop', 'AbortError'));
+    if (failure) throw failure.error;
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /** Ends the iteration and delivers nothing more. Resolves once the scheduler is released. */
+  async leave(reason: unknown): Promise<void> {
+    this.leaveReason ??= { reason };
+    this.buffer = undefined;
+    this.ending = undefined;
+    if (!this.hasBegun) {
+      this.hasBegun = true;
+      this.isOver = true;
+    }
+    this.handle?.abandon(reason);
+    this.settlePending();
+    if (!this.isOver) await new Promise<void>((resolve) => this.onOver.push(resolve));
+  }
+
+  /** Cancels all unsettled tasks. `next()` rejects with the reason after the results that came before. */
+  cancel(reason: unknown): void {
+    this.handle?.cancel(reason);
+  }
+
+  private ended(ending: Ending): void {
+    this.isOver = true;
+    if (!this.leaveReason) this.ending = ending;
+    for (const resolve of this.onOver.splice(0)) resolve();
+    this.settlePending();
+  }
+
+  /** Answers as many pending calls of `next()` as possible. */
+  private settlePending(): void {
+    while (this.pendingNext.length > 0 && this.leaveReason)
+      this.pendingNext.shift()?.resolve({ done: true, value: undefined });
+    while (this.pendingNext.length > 0 && this.buffer && this.buffer.size > 0) {
+      const call = this.pendingNext.shift();
+      call?.resolve({ done: false, value: this.buffer.take() as R });
+    }
+    if (!this.isOver) return;
+    while (this.pendingNext.length > 0) {
+      const { ending } = this;
+      const call = this.pendingNext.shift();
+      this.ending = undefined;
+      if (ending) call?.reject(ending.error);
+      else call?.resolve({ done: true, value: undefined });
+    }
+  }
+}

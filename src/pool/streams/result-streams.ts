@@ -1,0 +1,108 @@
+import type { Subscriber } from 'rxjs';
+import { captureContext } from '#platform';
+import type { Outcome } from '../../base/contract/outcome.js';
+import type { SolveOptions } from '../../base/contract/pool-options.js';
+import type { Scheduler } from '../../base/contract/scheduler.js';
+import { Outlet } from '../../base/interop/pause.js';
+import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } from '../options/check-options.js';
+import { mapOptions } from '../options/routing-option-rules.js';
+import { type CrewLimits, fitToWindows } from '../options/window-option-rules.js';
+import type { FeedRequest, PoolCore } from '../pool-types.js';
+import { type Destination, streamFrom, streamOf, writtenStream } from './feed-request.js';
+import { PausableObservable } from './pausable-observable.js';
+import { type BeginIteration, ResultIterator } from './result-iterator.js';
+import { createTransformStream } from './transform-stream.js';
+
+/** Creates streams of results on a pool. All options are checked before a method returns. */
+export interface Streams<T, R> {
+  values<P>(
+    core: PoolCore,
+    scheduler: Scheduler<T>,
+    options: SolveOptions<T, R, P> | undefined,
+  ): PausableObservable<NoInfer<P>>;
+  outcomes(
+    core: PoolCore,
+    scheduler: Scheduler<T>,
+    options: SolveOptions<T, R> | undefined,
+  ): PausableObservable<Outcome<T, R>>;
+  /** The values behind `pool.map`. */
+  inOrder<P>(
+    core: PoolCore,
+    scheduler: Scheduler<T>,
+    options: SolveOptions<T, R, P> | undefined,
+  ): PausableObservable<P>;
+  iteration<P>(core: PoolCore, scheduler: Scheduler<T>, options: SolveOptions<T, R, P> | undefined): ResultIterator<P>;
+  transform<P>(core: PoolCore, options: SolveOptions<T, R, P> | undefined): TransformStream<T, NoInfer<P>>;
+}
+
+/** Creates streams on an open pool. Each subscription, iteration or pair of web streams is one stream of tasks. */
+export function streams<T, R>(pool: CrewLimits): Streams<T, R> {
+  const checked = (options: SolveOptions<T, R, unknown> | undefined): CheckedSolveOptions<T, R> =>
+    fitToWindows(pool, checkSolveOptions<T, R>(options as SolveOptions<T, R> | undefined), options);
+  return {
+    values: (core, scheduler, options) => stream(core, 'values', streamOf(scheduler, checked(options))),
+    outcomes: (core, scheduler, options) =>
+      stream(core, 'outcomes', streamOf(scheduler, fitToWindows(pool, checkOutcomesOptions(options), options))),
+    inOrder: (core, scheduler, options) =>
+      stream(core, 'values', streamOf(scheduler, { ...checked(options), ...mapOptions(options) })),
+    iteration: (core, scheduler, options) => new ResultIterator(begin(core, streamOf(scheduler, checked(options)))),
+    transform(core, options) {
+      const checkedOptions = checked(options);
+      return createTransformStream(writtenStream<T>, ({ open }) => begin(core, streamFrom(open, checkedOptions)));
+    },
+  };
+}
+
+type Request = (to: Destination) => FeedRequest;
+
+class PausableConsumer {
+  readonly outlet = new Outlet();
+  private readonly subscriber: Subscriber<unknown>;
+
+  constructor(subscriber: Subscriber<unknown>) {
+    this.subscriber = subscriber;
+    this.outlet.connect(subscriber);
+  }
+
+  get closed(): boolean {
+    return this.subscriber.closed;
+  }
+
+  next(value: unknown): void {
+    this.subscriber.next(value);
+  }
+}
+
+function stream<V>(core: PoolCore, wanted: 'values' | 'outcomes', request: Request): PausableObservable<V> {
+  return new PausableObservable((subscriber) => {
+    const refused = core.refusal();
+    if (refused) return subscriber.error(refused.error);
+    const inContext = captureContext();
+    let isOver = false;
+    const consumer = new PausableConsumer(subscriber as Subscriber<unknown>);
+    const handle = core.feed(
+      request({
+        wanted,
+        consumer,
+        inContext,
+        isMission: false,
+        ended: (ending) => {
+          isOver = true;
+          inContext(() => (ending ? subscriber.error(ending.error) : subscriber.complete()));
+        },
+      }),
+    );
+    return () => {
+      if (!isOver) handle.abandon(new DOMException('the subscriber left', 'AbortError'));
+    };
+  });
+}
+
+function begin(core: PoolCore, request: Request): BeginIteration {
+  return (consumer, inContext, ended) => {
+    const refused = core.refusal();
+    if (!refused) return core.feed(request({ wanted: 'pulled values', consumer, inContext, isMission: false, ended }));
+    ended(refused);
+    return undefined;
+  };
+}

@@ -1,0 +1,173 @@
+import type { Subscription } from 'rxjs';
+import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
+import { endsReads, iteratorFrom, readStep } from '../../base/interop/iterator-protocol.js';
+import { readFor } from '../../base/interop/pause.js';
+import { rxjsClock } from '../../platform/clocks.js';
+import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import { warnOfStuckScheduler } from '../../platform/stuck-scheduler.js';
+import { failedSource } from '../failed-source.js';
+import { readOnce } from '../refuse-second-read.js';
+import { reportReleaseError } from '../release-error.js';
+
+/**
+ * Pulls values from an async iterable, one at a time, while there are credits.
+ *
+ * **Backpressure**: at most one `next()` is pending, and none without a credit.
+ *
+ * **Cancellation**: as in `for await`, `return()` is called once no `next()` is pending, unless the iterator has finished
+ * or failed. A drain still delivers the value of that `next()`; after `close()` it counts as dropped, and its error is
+ * ignored. The wait for both ends after `stopTimeout`, with a warning.
+ */
+export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> {
+  return fromReading(() => ({ iterator: iteratorFrom(iterable[Symbol.asyncIterator]()) }));
+}
+
+/** An iterator that is being read. */
+export interface Reading<T> {
+  readonly iterator: AsyncIterator<T>;
+  /** For a stream, which reads ahead: it fetches nothing new, and the iterator ends after what it has or is fetching. */
+  readonly drain?: (() => void) | undefined;
+}
+
+/** Like `fromAsyncIterable`. `open` gets a function for the values that a stream has taken and nobody will read. */
+export function fromReading<T>(open: (drop: (values: T[]) => void) => Reading<T>): OpenSource<T> {
+  return (sink, patience = {}) => {
+    try {
+      const reading = open((values) => source.drop(values));
+      const source = readOnce(reading.iterator, () => new AsyncIteratorSource(reading, sink, patience));
+      return source;
+    } catch (error) {
+      return failedSource(sink, error);
+    }
+  };
+}
+
+/** A stream that is closed when the time of its drain is over gets so many ms for that. */
+const CLOSING_MS = 100;
+
+class AsyncIteratorSource<T> implements Source {
+  dropped = 0;
+  released: Promise<void> | undefined;
+  private readonly iterator: AsyncIterator<T>;
+  private readonly drainStream: Reading<T>['drain'];
+  private readonly sink: SourceSink<T>;
+  private readonly stage: Stage | undefined;
+  private readonly stopTimeout: number;
+  private readonly canInterrupt: boolean;
+  /** `draining`: the value that is being read is the last. */
+  private phase: 'open' | 'draining' | 'closed' = 'open';
+  private pending = false;
+  private credits = 0;
+  private endWait: (() => void) | undefined;
+
+  constructor({ iterator, drain }: Reading<T>, sink: SourceSink<T>, patience: Partial<SourceStartOptions>) {
+    this.iterator = iterator;
+    this.drainStream = drain;
+    this.sink = sink;
+    this.stage = patience.stage;
+    this.stopTimeout = patience.stopTimeout ?? DEFAULT_PATIENCE.stopTimeout;
+    this.canInterrupt = endsReads(iterator);
+  }
+
+  request(count: number): void {
+    this.credits += count;
+    this.pull();
+  }
+
+  revokeCredits(): number {
+    const unused = this.credits - Number(this.pending);
+    this.credits -= unused;
+    return unused;
+  }
+
+  drain(): boolean {
+    if (this.phase === 'open' && this.drainStream) {
+      this.beginWait(CLOSING_MS);
+      this.drainStream();
+      return true;
+    }
+    if (this.phase !== 'open' || !this.pending || this.canInterrupt) return false;
+    this.phase = 'draining';
+    this.beginWait();
+    return true;
+  }
+
+  close(): void {
+    if (this.phase === 'closed') return;
+    this.phase = 'closed';
+    this.beginWait();
+    if (!this.pending || this.canInterrupt) void this.release();
+  }
+
+  drop(values: T[]): void {
+    this.dropped += values.length;
+    if (values.length > 0) this.stage?.drop?.(values);
+  }
+
+  private beginWait(more = 0): void {
+    this.released ??= new Promise((resolve) => {
+      const timer: Subscription = rxjsClock.schedule(() => this.giveUpWaiting(), this.stopTimeout + more);
+      this.endWait = () => {
+        timer.unsubscribe();
+        resolve();
+      };
+    });
+  }
+
+  private giveUpWaiting(): void {
+    const what = this.pending ? 'answered its last read' : 'finished its return() or finally';
+    warnOfStuckScheduler(what, this.stopTimeout, 'from');
+    this.endWait?.();
+    // Some iterators end a read only by that. A generator queues it behind the read.
+    if (this.pending && !this.canInterrupt) void this.release();
+  }
+
+  private pull(): void {
+    if (this.phase !== 'open' || this.pending || this.credits === 0) return;
+    this.pending = true;
+    this.step().then(
+      (step) => this.onStep(step),
+      (error) => this.finish(() => this.sink.fail(error)),
+    );
+  }
+
+  // Async, so that an iterator that throws is treated like one that rejects.
+  private async step(): Promise<IteratorResult<T>> {
+    return readStep(await readFor(this.stage?.outlet, () => this.iterator.next()));
+  }
+
+  private async release(): Promise<void> {
+    try {
+      await this.iterator.return?.();
+    } catch (error) {
+      reportReleaseError(this.stage, error);
+    }
+    this.endWait?.();
+  }
+
+  private onStep(step: IteratorResult<T>): void {
+    if (step.done) return this.finish(() => this.sink.end());
+    this.pending = false;
+    if (this.phase === 'closed') {
+      this.drop([step.value]);
+      if (!this.canInterrupt) void this.release();
+      return;
+    }
+    const isLast = this.phase === 'draining';
+    this.credits -= 1;
+    this.sink.handovers?.handed(step.value);
+    this.sink.next([step.value]);
+    if (!isLast) return this.pull();
+    this.close();
+    this.sink.end();
+  }
+
+  /** The iterator has finished or failed, so it needs no `return()`. */
+  private finish(tell: () => void): void {
+    const { phase } = this;
+    this.pending = false;
+    this.phase = 'closed';
+    if (phase !== 'closed' || !this.canInterrupt) this.endWait?.();
+    if (phase !== 'closed') tell();
+  }
+}

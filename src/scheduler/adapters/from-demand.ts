@@ -1,0 +1,156 @@
+import { Observable, Subject, type Subscription, tap } from 'rxjs';
+import type { DemandScheduler } from '../../base/contract/scheduler.js';
+import type { OpenSource, Overflow } from '../../base/contract/source.js';
+import { SourceError } from '../../base/errors/error-classes.js';
+import { rxjsClock } from '../../platform/clocks.js';
+import { openPushed } from '../open-push-source.js';
+import type { OverflowBuffer } from '../overflow-buffer.js';
+import { isAnyObservable, toObservable } from '../to-rxjs-observable.js';
+
+/**
+ * Makes a scheduler from an Observable that produces only as many tasks as are requested.
+ *
+ * ```marbles
+ * fromDemand: no more than was asked for
+ *
+ * demand$   3-------1---1------------------
+ * tasks     (abc)---d---(e|)
+ * worker 1  a=======b===c======d===e===----
+ * pool$     --------A---B------C---D---(E|)
+ * ```
+ *
+ * **Backpressure** `demand$` emits how many more tasks the pool has room for. It asks in pages, like `min_demand` of
+ * GenStage: when the queue is half empty, or has no task that could start. Tasks beyond the demand wait, and are
+ * subject to the `overflow` option. Demand is kept while `demand$` has no subscriber. A new subscriber also gets the
+ * demand that the previous one did not answer, so a `retry` starts with everything that is still missing.
+ *
+ * **Cancellation** When the run stops, the Observable is unsubscribed once, then `demand$` completes. A drain completes
+ * `demand$` first, and finishes the tasks that were asked for and come within `stopTimeout`.
+ *
+ * **Errors** If `project` throws, returns something other than an Observable, or its Observable errors, the run ends
+ * with a `SourceError`, after the tasks that were sent before are finished. Its `cause` is the original error.
+ *
+ * @typeParam T - task.
+ * @param project - called once when a run begins; the Observable that it returns is subscribed to at once. `demand$`
+ * emits positive whole numbers. Each is an increment, not a total. It supports one subscriber at a time.
+ * @returns a scheduler that can be used for several runs: each run calls `project` again.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/demand.ts}
+ */
+export function fromDemand<T>(project: (demand$: Observable<number>) => Observable<T>): DemandScheduler<T> {
+  return { fromDemand: project };
+}
+
+/** Opens a scheduler made by `fromDemand`. Credits are sent as demand unless waiting values already cover them. */
+export function openDemand<T>(
+  { fromDemand: project }: DemandScheduler<T>,
+  overflow: Overflow | undefined,
+): OpenSource<T> {
+  return (sink, { stage } = {}) => {
+    let demand: Demand | undefined;
+    const policy = { overflow, advice: 'emit no more than demand$ asks for', stage };
+    const gate = openPushed(sink, policy, (own) => {
+      const created = new Demand(own);
+      demand = created;
+      return toObservable(checked(project(created.demand$))).pipe(
+        tap({ next: () => created.answered(), finalize: () => created.complete() }),
+      );
+    });
+    return {
+      isPaged: true,
+      request(count) {
+        gate.request(count);
+        demand?.emitMissing();
+      },
+      drain() {
+        demand?.drain();
+        return demand && !demand.isDrained && !gate.isClosed ? true : gate.drain();
+      },
+      close() {
+        gate.close();
+        // If `project` itself ended the run, its Observable may never have been subscribed to.
+        demand?.complete();
+      },
+      get dropped() {
+        return gate.dropped;
+      },
+    };
+  };
+}
+
+function checked<T>(projected: Observable<T>): Observable<T> {
+  const given: unknown = projected;
+  if (typeof given === 'object' && given !== null && isAnyObservable(given)) return projected;
+  throw new SourceError('the function given to fromDemand must return an Observable');
+}
+
+/** From so many unanswered values on, less demand than that waits for more, until none has come for so many ms. */
+const PAGE = 32;
+const QUIET_MS = 10;
+
+/** Emits how many values are missing, and requests each of them only once. */
+class Demand {
+  readonly demand$: Observable<number>;
+  private readonly gate: Pick<OverflowBuffer<unknown>, 'missing' | 'drain'>;
+  private readonly increments$ = new Subject<number>();
+  /** Number of values that were requested and have not come yet. */
+  private unanswered = 0;
+  private isEmitting = false;
+  private timer: Subscription | undefined;
+  private isDraining = false;
+
+  constructor(gate: Pick<OverflowBuffer<unknown>, 'missing' | 'drain'>) {
+    this.gate = gate;
+    this.demand$ = new Observable((subscriber) => {
+      // The previous subscriber is gone and cannot answer its demand any more.
+      if (!this.increments$.observed) this.unanswered = 0;
+      const subscription = this.increments$.subscribe(subscriber);
+      this.emitMissing();
+      return subscription;
+    });
+  }
+
+  emitMissing(isDue = false): void {
+    if (this.isEmitting || this.isDraining) return;
+    this.timer?.unsubscribe();
+    const { unanswered } = this;
+    const wanted = this.gate.missing - unanswered;
+    // The source is slower than the workers, or has sent a short page and must be asked again.
+    if (!isDue && wanted > 0 && wanted < unanswered && unanswered >= PAGE) {
+      this.timer = rxjsClock.schedule(() => this.emitMissing(true), QUIET_MS);
+      return;
+    }
+    this.isEmitting = true;
+    while (this.gate.missing > this.unanswered && !this.isDraining) {
+      const increment = this.gate.missing - this.unanswered;
+      this.unanswered += increment;
+      this.increments$.next(increment);
+    }
+    this.isEmitting = false;
+  }
+
+  /** Whether nothing more is asked for, and all that was has come. */
+  get isDrained(): boolean {
+    return this.isDraining && this.unanswered === 0;
+  }
+
+  /** Asks for no more. The Observable usually completes once it has answered what it was asked for. */
+  drain(): void {
+    this.isDraining = true;
+    if (this.unanswered > 0) this.complete();
+  }
+
+  /** A value came, requested or not. */
+  answered(): void {
+    this.unanswered = Math.max(0, this.unanswered - 1);
+    if (!this.isDrained) return;
+    // The page may be longer than the demand.
+    this.timer?.unsubscribe();
+    this.timer = rxjsClock.schedule(() => this.gate.drain(), QUIET_MS);
+  }
+
+  complete(): void {
+    this.timer?.unsubscribe();
+    this.increments$.complete();
+  }
+}

@@ -1,0 +1,151 @@
+import type { OpenSource } from '../../base/contract/source.js';
+import { SourceError } from '../../base/errors/error-classes.js';
+import type { InterruptibleIterator } from '../../base/interop/iterator-protocol.js';
+import { readOnce } from '../refuse-second-read.js';
+import { fromReading, type Reading } from './from-async-iterable.js';
+
+/** The part of a `Readable` that is used, from `node:stream` or the npm package `readable-stream`. */
+export interface NodeReadable<T> extends AsyncIterable<T> {
+  readonly destroyed?: boolean;
+  readonly readableObjectMode?: boolean;
+  /** Absent in `streamx`, whose buffer is left alone. */
+  readonly readableLength?: number;
+  readonly writableLength?: number;
+  readableFlowing?: boolean | null | undefined;
+  readonly _readableState?: { readonly ended: boolean; readonly length?: number };
+  on(event: string, listener: () => void): unknown;
+  removeListener(event: string, listener: () => void): unknown;
+  read(size?: number): T | null;
+  _read(size: number): void;
+  push(chunk: T | null, encoding?: never): boolean;
+  unshift(chunk: T): void;
+  destroy(): unknown;
+}
+
+/**
+ * Reads a Node stream as an async iterable. A stream that is destroyed before its end fails, at any moment and with or
+ * without an error.
+ *
+ * **Cancellation**: a drain reads what the stream has buffered or is fetching, and then destroys it. `close()` destroys
+ * it at once: what it has buffered or pushes later is dropped. Errors that it emits afterwards are ignored, because many
+ * streams answer `destroy()` with one.
+ */
+export function fromNodeReadable<T>(stream: NodeReadable<T>): OpenSource<T> {
+  return fromReading((drop) => readOnce(stream, () => readingOf(stream, drop)));
+}
+
+const ignore = (): void => undefined;
+
+function readingOf<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): Reading<T> {
+  // Node's iterator handles errors only after its first next(). Until then, an error would end the process.
+  stream.on('error', ignore);
+  const hasBuffer = stream.readableLength !== undefined;
+  if (hasBuffer && !stream.readableObjectMode) keepChunksApart(stream);
+  const own = stream[Symbol.asyncIterator]();
+  let isLeft = false;
+  let isIdle: (() => boolean) | undefined;
+  const removeListeners = (): void => {
+    stream.removeListener('error', ignore);
+    stream.removeListener('close', removeListeners);
+  };
+  // A destroyed stream may emit an error until it is closed.
+  stream.on('close', removeListeners);
+  const leave = (): void => {
+    if (isLeft) return;
+    isLeft = true;
+    const rest = hasBuffer ? takeBuffer(stream, drop) : [];
+    stream.destroy();
+    drop(rest);
+  };
+  const leaveIfEmpty = (): void => {
+    if (isIdle?.() && !stream.readableLength && !stream.destroyed) leave();
+  };
+  const iterator: InterruptibleIterator<T> = {
+    returnEndsReads: true,
+    async next() {
+      leaveIfEmpty();
+      try {
+        const step = await own.next();
+        if (!step.done) return step;
+        if (endedEarly(stream)) throw new SourceError('the Node stream was destroyed before its end');
+      } catch (error) {
+        if (!isLeft) {
+          leave();
+          throw error;
+        }
+      }
+      if (!isLeft) removeListeners();
+      return { done: true, value: undefined };
+    },
+    async return() {
+      // The iterator's return() is not enough: it waits for a pending next(), and does nothing before the first one.
+      leave();
+      await own.return?.();
+      return { done: true, value: undefined };
+    },
+  };
+  const drain = (): void => {
+    isIdle = stopFetching(stream, drop, leaveIfEmpty);
+    leaveIfEmpty();
+  };
+  return { iterator, drain: hasBuffer ? drain : undefined };
+}
+
+/** `read()` joins all bytes or text that wait in the buffer, unless the stream is flowing. */
+function keepChunksApart<T>(stream: NodeReadable<T>): void {
+  const { read } = stream;
+  stream.read = (size) => {
+    const { readableFlowing } = stream;
+    if (size !== undefined || readableFlowing) return read.call(stream, size);
+    stream.readableFlowing = true;
+    try {
+      return read.call(stream);
+    } finally {
+      stream.readableFlowing = readableFlowing;
+    }
+  };
+}
+
+/**
+ * Keeps a stream from fetching more. Node has no call for that: each `read()` refills the buffer, and `push()` discards
+ * its chunk after `destroy()`. So this replaces the two methods by which a stream talks to its source.
+ *
+ * @returns whether the last fetch has been answered. `changed` is called when that may have happened.
+ */
+function stopFetching<T>(stream: NodeReadable<T>, drop: (values: T[]) => void, changed: () => void): () => boolean {
+  const { _read, push } = stream;
+  const isTransform = '_transform' in stream;
+  let isAnswered = isTransform;
+  // A Transform first passes on what was written to it. A pipe writes more at each `drain` event.
+  let hasWrites = isTransform;
+  if (isTransform) stream.on('drain', () => (hasWrites = false));
+  const isWriting = (): boolean => (hasWrites &&= stream.writableLength !== 0);
+  stream._read = (size) => {
+    // Node asks again only after it has got an answer.
+    isAnswered = true;
+    if (isWriting()) _read.call(stream, size);
+    queueMicrotask(changed);
+  };
+  stream.push = (chunk, encoding) => {
+    if (!stream.destroyed) push.call(stream, chunk, encoding);
+    else if (chunk !== null) drop([chunk]);
+    return false;
+  };
+  return () => isAnswered && !isWriting();
+}
+
+/** Returns the chunks in the buffer of a stream that is about to be destroyed. Later ones go to `drop`. */
+function takeBuffer<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): T[] {
+  stopFetching(stream, drop, ignore);
+  const chunks: T[] = [];
+  for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
+  // With an empty buffer it might emit `end`, as if all had been solved.
+  if (chunks.length > 0) stream.unshift(chunks[0] as T);
+  return chunks;
+}
+
+// Node itself rejects, but `readable-stream` 3, still common, ends without an error. `ended` means that all data is in
+// the buffer, whose length `streamx` does not report.
+function endedEarly<T>({ destroyed, _readableState: state }: NodeReadable<T>): boolean {
+  return destroyed === true && state !== undefined && !(state.ended && !state.length);
+}

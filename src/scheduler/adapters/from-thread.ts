@@ -1,0 +1,101 @@
+import { isDevelopment, workerProtocols } from '#platform';
+import type { OpenSource, SourceStartOptions } from '../../base/contract/source.js';
+import type {
+  DataArgument,
+  DataOf,
+  ScheduledBy,
+  SchedulerModule,
+  ThreadInput,
+  ThreadScheduler,
+} from '../../base/contract/thread-scheduler.js';
+import { SourceError } from '../../base/errors/error-classes.js';
+import { cloneOption } from '../../base/serialization/clone-option.js';
+import type { SchedulerThread, SchedulerThreadEvents } from '../../crew/link/scheduler-link.js';
+import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import { type CheckedThread, checkThread } from '../check-scheduler-thread.js';
+import { failedSource } from '../failed-source.js';
+import { ThreadSource } from '../thread-source.js';
+
+/** Starts a scheduler thread. Never calls `events` before it has returned. */
+export type StartScheduler = (
+  thread: CheckedThread,
+  data: unknown,
+  patience: SourceStartOptions,
+  events: SchedulerThreadEvents,
+) => SchedulerThread;
+
+/**
+ * Runs a scheduler in a thread of its own. Use it for a scheduler that takes much computing time and would block your
+ * thread.
+ *
+ * ```text
+ * your thread    request 3 ────────────── request 2 ──────
+ *                    ╲       ╱ a b c          ╲    ╱ d e
+ * its thread     ─────a──b──c─(waits)──────────d──e─(waits)
+ * ```
+ *
+ * **Backpressure** The scheduler is asked for no more tasks than there is room for, like an iterable on your thread.
+ * Tasks are cloned and sent in batches.
+ *
+ * **Cancellation** When the run needs no more tasks, the signal of `tasks` is aborted. The iterator's `return()` is
+ * called once and awaited, then the thread ends. If this takes longer than the pool's `stopTimeout`, the thread is
+ * terminated, with a warning. A drain finishes the tasks that the thread has taken; otherwise they go to `onDropped`.
+ * The run ends only after the thread has ended.
+ *
+ * **Errors** The run ends with a `SourceError` that has the original error as its `cause`, after the tasks that were
+ * received before are finished. This happens if
+ * - `tasks` or its iterator throws,
+ * - a task cannot be cloned,
+ * - the thread cannot be started or is not ready within the pool's `startTimeout`,
+ * - the thread is lost: it exits, has an uncaught error or runs out of memory.
+ *
+ * @typeParam M - `typeof import('./tasks.worker.js')`, from which the types of tasks and data are taken, or the type of
+ * the tasks.
+ * @param worker - the URL of a file that calls `exposeScheduler`: `new URL('./tasks.worker.js', import.meta.url)`. With
+ * bundlers, or if the thread needs options of its own, a function without parameters that starts it: `() => new
+ * Worker(new URL('./tasks.worker.js', import.meta.url), { type: 'module' })`.
+ * @param data - the argument for `tasks`; any value that can be cloned.
+ * @returns a scheduler that can be used for several runs: each run starts a new thread. In the quorum it is `starting`
+ * until the thread is ready, `busy` while it owes tasks, `idle` while no tasks are requested, `stopping` until its
+ * thread has ended, then `stopped`. If the thread dies, it is `lost`.
+ * @throws OptionError: `worker` is none of the above, or `data` cannot be cloned.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/notes.ts}
+ */
+export function fromThread<M>(worker: ThreadInput, ...data: DataArgument<DataOf<M>>): ThreadScheduler<ScheduledBy<M>>;
+/**
+ * Runs a scheduler on the current thread, for tests. Tasks and data are cloned as they would be with a thread.
+ *
+ * @typeParam T - task.
+ * @typeParam D - data.
+ * @param scheduler - what `exposeScheduler` returned.
+ * @param data - the argument for its `tasks`.
+ * @throws OptionError: `data` cannot be cloned.
+ */
+export function fromThread<T, D>(
+  scheduler: SchedulerModule<T, D>,
+  ...data: DataArgument<NoInfer<D>>
+): ThreadScheduler<T>;
+export function fromThread(
+  worker: ThreadInput | SchedulerModule<unknown, never>,
+  data?: unknown,
+): ThreadScheduler<unknown> {
+  checkThread(worker, workerProtocols);
+  return { fromThread: worker, data: cloneOption('fromThread.data', data, { checkClones: isDevelopment() }) };
+}
+
+/** Opens a scheduler made by `fromThread`. */
+export function openThread<T>(
+  { fromThread: worker, data }: ThreadScheduler<T>,
+  start: StartScheduler | undefined,
+): OpenSource<T> {
+  const thread = checkThread(worker, workerProtocols);
+  return (sink, patience) =>
+    start
+      ? new ThreadSource(
+          sink,
+          (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events),
+          patience?.stage,
+        )
+      : failedSource(sink, new SourceError('nobody can start a thread for this scheduler'));
+}

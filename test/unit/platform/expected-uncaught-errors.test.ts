@@ -1,0 +1,106 @@
+import { describe, expect, it } from 'vitest';
+import { expectedUncaughtErrors } from '../../../src/platform/node/expected-uncaught-errors.js';
+
+/** Creates a fake process that the test controls. */
+function scene({ others = false } = {}) {
+  const listeners: ((error: unknown) => void)[] = [];
+  const rethrown: unknown[] = [];
+  const written: string[] = [];
+  let exit: (() => void) | undefined;
+  let later: (() => void) | undefined;
+  const expectUncaught = expectedUncaughtErrors({
+    listen(heard) {
+      listeners.push(heard);
+      return () => void listeners.splice(listeners.indexOf(heard), 1);
+    },
+    hasOthers: () => others,
+    rethrow: (error) => rethrown.push(error),
+    atExit(work) {
+      exit = work;
+      return () => {
+        exit = undefined;
+      };
+    },
+    later(work) {
+      later = work;
+      return () => {
+        later = undefined;
+      };
+    },
+    write: (lines) => written.push(...lines),
+  });
+  const words = (): string[] => {
+    exit?.();
+    return written;
+  };
+  const time = { passes: () => later?.(), isAwaited: () => later !== undefined };
+  return { expectUncaught, listeners, rethrown, words, time, written, uncaught: (e: unknown) => listeners[0]?.(e) };
+}
+
+describe('errors that are no crash', () => {
+  it('are told of once each at the end, with those that they caused, by one listener', () => {
+    const { expectUncaught, listeners, rethrown, words, uncaught } = scene();
+    expect(listeners).toHaveLength(0);
+    const one = new Error('one');
+    expectUncaught(one);
+    expectUncaught(new Error('two'));
+    expect(listeners).toHaveLength(1);
+    uncaught(one);
+    uncaught(one);
+    uncaught(new Error('of a stream', { cause: new Error('between', { cause: one }) }));
+    expect(words()).toEqual(['Error: one', 'Error: of a stream']);
+    expect(rethrown).toEqual([]);
+  });
+
+  it('are no others: those end the process as if nobody listened', () => {
+    for (const other of [new Error('else'), undefined, 'text', { cause: null }]) {
+      const { expectUncaught, listeners, rethrown, uncaught } = scene();
+      expectUncaught(new Error('one'));
+      uncaught(other);
+      expect(rethrown).toEqual([other]);
+      expect(listeners).toEqual([]);
+    }
+  });
+
+  it('leave others to those who listen to them', () => {
+    const { expectUncaught, listeners, rethrown, uncaught } = scene({ others: true });
+    expectUncaught(new Error('one'));
+    uncaught(new Error('else'));
+    expect(rethrown).toEqual([]);
+    expect(listeners).toHaveLength(1);
+  });
+
+  it('leave no listener behind: they are told of a moment after the last of them can come', () => {
+    const { expectUncaught, listeners, written, time, uncaught } = scene();
+    const one = new Error('one');
+    const releaseOne = expectUncaught(one);
+    const releaseTwo = expectUncaught(new Error('two'));
+    releaseOne();
+    releaseOne();
+    expect(time.isAwaited()).toBe(false);
+    releaseTwo();
+    uncaught(one);
+    expect([listeners.length, written]).toEqual([1, []]);
+    time.passes();
+    expect([listeners.length, written]).toEqual([0, ['Error: one']]);
+  });
+
+  it('keep the listener where another pool begins to end in that moment', () => {
+    const { expectUncaught, listeners, time } = scene();
+    expectUncaught(new Error('one'))();
+    const release = expectUncaught(new Error('two'));
+    expect([listeners.length, time.isAwaited()]).toEqual([1, false]);
+    release();
+    time.passes();
+    expect(listeners).toHaveLength(0);
+  });
+
+  it('end a search in a circle of causes', () => {
+    const { expectUncaught, rethrown, uncaught } = scene();
+    expectUncaught(new Error('one'));
+    const circle = new Error('circle');
+    circle.cause = circle;
+    uncaught(circle);
+    expect(rethrown).toEqual([circle]);
+  });
+});

@@ -1,0 +1,74 @@
+import { openPool, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { afterAll, describe, expect, test } from 'vitest';
+import { optionHint } from '../../../src/platform/node/option-hints.js';
+import { poolRules } from '../../../src/pool/options/pool-option-rules.js';
+import { solveRules, taskRules } from '../../../src/pool/options/solve-option-rules.js';
+
+const worker = inlineWorker((n: number) => n);
+const pool = openPool(worker, { size: 1 });
+afterAll(() => pool.close());
+
+const POOLS = 'openPool, workerPool, solveWith(worker) and serveWorkers';
+const STREAMS = 'solve, outcomes, iterate, transform, solveWith and workerPool';
+const as = (options: object): never => options as never;
+
+const places: Record<string, (options: object) => unknown> = {
+  openPool: (options) => openPool(worker, as(options)),
+  solve: (options) => pool.solve([], as(options)),
+  run: (options) => pool.run(1, as(options)),
+  workerPool: (options) => workerPool({ scheduler: [], worker, ...options } as never),
+};
+
+test.each([
+  ['openPool', 'timeout', `it is an option of ${STREAMS}, and of run`],
+  ['openPool', 'retry', `it is an option of ${STREAMS}, and of run`],
+  ['solve', 'size', `it is an option of ${POOLS}`],
+  ['run', 'concurrency', `it is an option of ${POOLS}`],
+  ['workerPool', 'transfer', 'it is an option of run'],
+  ['openPool', 'maxThreads', 'use size, a number or { min, max }'],
+  ['openPool', 'numThreads', 'use size, a number or { min, max }'],
+  ['workerPool', 'maxWorkers', 'use size, a number or { min, max }'],
+  ['solve', 'maxWorkers', `use size, a number or { min, max }; an option of ${POOLS}`],
+  ['openPool', 'maxExecutionTime', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['run', 'taskTimeout', 'use timeout, in milliseconds'],
+  ['openPool', 'taskTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['openPool', 'jobTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['openPool', 'timeoutMs', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['run', 'timeoutMs', 'did you mean "timeout"?'],
+  ['openPool', 'spawnTimeout', 'use startTimeout, in milliseconds'],
+  ['openPool', 'workerData', 'use setupData, which setup of the worker file is given'],
+  ['openPool', 'isolateWorkers', 'use recycle: { afterTasks: 1 }'],
+  [
+    'openPool',
+    'filename',
+    'the worker is an argument of openPool and solveWith, and the option worker of workerPool: a URL',
+  ],
+  [
+    'openPool',
+    'teardown',
+    'setup, teardown and onBroadcast are hooks: the second argument of exposeSolver in the worker file',
+  ],
+  ['openPool', 'argv', 'give a function that makes the worker with it: () => new Worker(url, { … })'],
+])('%s answers %s with what is meant', async (place, name, advice) => {
+  const given = new Promise((resolve) => resolve(places[place]?.({ [name]: 1 })));
+  await expect(given).rejects.toMatchObject({
+    name: 'OptionError',
+    option: name,
+    message: `unknown option "${name}": ${advice}`,
+  });
+});
+
+describe('the places of options', () => {
+  test.each([
+    ['pools', poolRules({ size: 1 }), POOLS],
+    ['streams', solveRules(), STREAMS],
+    ['calls', taskRules(), 'run'],
+  ])('are those that take them: %s', (_, rules, of) => {
+    for (const name of Object.keys(rules)) expect(optionHint(name, ['size'])).toContain(of);
+  });
+});
+
+test('functions that are no pools have names of their own', () => {
+  expect(optionHint('signal', ['signals', 'within'])).toBeUndefined();
+});
