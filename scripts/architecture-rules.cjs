@@ -2,91 +2,81 @@
 // docs/architecture.md says what each folder is for.
 
 /**
- * The folders of src, lowest layer first. A folder may import code from those in `uses`, and only types from those in `knows`.
- * Every folder may import types from contract/. A folder is in a lower layer than all that import it, so there are no cycles.
+ * The rooms of the core, lowest first. A room may import code from those in `uses`, and only types from those in `knows`.
+ * Every room may use `base`, and `platform` which uses that.
  */
-const ROOMS = {
-  contract: { uses: [], knows: ['errors'] },
-  errors: { uses: [], knows: [] },
-  collections: { uses: [], knows: [] },
-  interop: { uses: ['errors'], knows: [] },
-  wire: { uses: [], knows: [] },
-  runtime: { uses: ['errors', 'interop', 'wire'], knows: [] },
-  worker: { uses: ['collections', 'errors', 'interop', 'wire', 'runtime'], knows: [] },
-  link: { uses: ['errors', 'interop', 'wire', 'runtime', 'worker'], knows: [] },
-  options: { uses: ['errors', 'interop', 'wire', 'runtime'], knows: ['link'] },
-  results: { uses: ['errors', 'collections', 'interop', 'runtime'], knows: ['options'] },
-  source: { uses: ['errors', 'collections', 'interop', 'wire', 'runtime', 'options'], knows: ['link', 'results'] },
-  queue: { uses: ['errors', 'collections'], knows: [] },
-  dispatch: { uses: ['errors', 'collections', 'queue', 'wire'], knows: ['link', 'results'] },
-  crew: { uses: [], knows: ['link', 'wire'] },
-  quorum: { uses: ['collections'], knows: [] },
-  pool: {
-    uses: ['errors', 'collections', 'interop', 'wire', 'runtime', 'options'],
-    knows: ['source', 'results', 'dispatch', 'crew', 'link', 'quorum'],
-  },
-  compose: {
-    uses: ['source', 'queue', 'dispatch', 'results', 'crew', 'link', 'quorum', 'pool', 'options', 'runtime', 'interop'],
-    knows: [],
-  },
-  api: { uses: ['compose', 'pool', 'source', 'options', 'runtime', 'interop', 'errors'], knows: [] },
-  testing: { uses: ['collections', 'errors', 'link', 'options', 'runtime', 'worker'], knows: [] },
-  terminal: { uses: ['options'], knows: [] },
-  report: { uses: ['errors', 'collections', 'runtime'], knows: [] },
-  otel: { uses: ['errors', 'options', 'pool', 'runtime'], knows: [] },
-  plugin: { uses: ['options', 'runtime'], knows: [] },
-  journal: {
-    uses: ['errors', 'collections', 'interop', 'wire', 'options', 'pool', 'runtime'],
-    knows: ['results'],
-  },
-  nats: {
-    uses: [
-      'journal',
-      'api',
-      'compose',
-      'pool',
-      'quorum',
-      'results',
-      'options',
-      'runtime',
-      'wire',
-      'interop',
-      'errors',
-      'collections',
-      'crew',
-      'dispatch',
-      'link',
-      'queue',
-    ],
-    knows: ['testing'],
-  },
-  board: { uses: ['errors', 'options', 'report', 'terminal'], knows: ['nats'] },
-  command: {
-    uses: ['board', 'api', 'options', 'runtime', 'errors', 'terminal', 'report', 'journal', 'nats'],
-    knows: [],
-  },
+const CORE = {
+  worker: { uses: [], knows: [] },
+  crew: { uses: ['worker'], knows: [] },
+  results: { uses: [], knows: [] },
+  scheduler: { uses: ['crew'], knows: ['results'] },
+  dispatch: { uses: [], knows: ['crew', 'results'] },
+  quorum: { uses: [], knows: [] },
+  pool: { uses: ['scheduler', 'dispatch', 'crew', 'quorum', 'results', 'worker'], knows: [] },
+};
+/** The add-ons, each with the other add-ons that it may import. */
+const ADDONS = {
+  journal: [],
+  nats: ['journal'],
+  monitor: [],
+  plugin: [],
+  testing: [],
+  command: ['journal', 'nats', 'monitor'],
 };
 const ENTRY_POINTS = '^src/(index|worker|testing|terminal|report|otel|plugin|journal|nats)\\.ts$';
 
 const rooms = (names) => `^src/(${names.join('|')})/`;
+const only = (room, allowed, comment) => ({
+  name: `imports-of-${room.replace('/', '-')}`,
+  comment,
+  severity: 'error',
+  from: { path: rooms([room]) },
+  to: { path: '^src/', pathNot: [rooms([room]), ...allowed] },
+});
 
-/** Two rules for each folder: what it may import at all, and from which folders it may import only types. */
-const floors = Object.entries(ROOMS).flatMap(([room, { uses, knows }]) => [
+const floors = [
+  only('base', [], 'base/ imports no other room.'),
+  only('platform', [rooms(['base'])], 'platform/ imports only base/.'),
+  ...Object.entries(CORE).flatMap(([room, { uses, knows }]) => [
+    only(room, [rooms(['base', 'platform', ...uses, ...knows])], `See CORE for what ${room}/ may import.`),
+    {
+      name: `types-for-${room}`,
+      comment: `${room}/ takes only types from these rooms: stages meet in pool/.`,
+      severity: 'error',
+      from: { path: rooms([room]) },
+      to: { path: rooms(['base/contract', ...knows]), dependencyTypesNot: ['type-only'] },
+    },
+  ]),
+  ...Object.entries(ADDONS).map(([addon, others]) =>
+    only(
+      `addons/${addon}`,
+      [rooms(['base', 'platform', ...others.map((other) => `addons/${other}`)]), '^src/pool/extension\\.ts$'],
+      'Of the core, an add-on imports only base/, platform/ and pool/extension.ts.',
+    ),
+  ),
   {
-    name: `floor-of-${room}`,
-    comment: `${room}/ uses ${uses.join(', ') || 'nobody'}${knows.length > 0 ? `, and types of ${knows.join(', ')}` : ''}: see ROOMS.`,
+    name: 'known-rooms',
+    comment: 'A new room or add-on needs a row in CORE or ADDONS.',
     severity: 'error',
-    from: { path: rooms([room]) },
-    to: { path: '^src/', pathNot: rooms([room, 'contract', ...uses, ...knows]) },
+    from: {
+      path: '^src/.+/',
+      pathNot: rooms([
+        'base',
+        'platform',
+        ...Object.keys(CORE),
+        ...Object.keys(ADDONS).map((name) => `addons/${name}`),
+      ]),
+    },
+    to: {},
   },
   {
-    name: `types-for-${room}`,
-    comment: `${room}/ takes only types from ${['contract', ...knows].join(', ')}: stages meet in compose/.`,
+    name: 'extension-is-for-addons',
+    comment: 'The core imports its own files.',
     severity: 'error',
-    from: { path: rooms([room]) },
-    to: { path: rooms(['contract', ...knows].filter((name) => name !== room)), dependencyTypesNot: ['type-only'] },
+    from: { path: '^src/', pathNot: '^src/addons/' },
+    to: { path: '^src/pool/extension\\.ts$' },
   },
-]);
+];
 
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
@@ -103,12 +93,12 @@ module.exports = {
       name: 'link-meets-worker-on-the-wire',
       comment: 'The two ends of a worker in another thread share frames and nothing else, not even types.',
       severity: 'error',
-      from: { path: '^src/crew/link/', pathNot: '^src/crew/link/inline/' },
+      from: { path: '^src/crew/', pathNot: '^src/crew/link/inline/' },
       to: { path: '^src/worker/' },
     },
     {
       name: 'threads-js-behind-one-folder',
-      comment: 'threads.js is not maintained: runtime/threads-js uses the bundled part of it, and nobody else does.',
+      comment: 'threads.js is not maintained: platform/threads-js uses the bundled part of it, and nobody else does.',
       severity: 'error',
       from: { path: '^src/', pathNot: '^src/platform/threads-js/' },
       to: { path: 'node_modules/threads/|^threads(/|$)|^dist/threads-js/' },
@@ -117,7 +107,7 @@ module.exports = {
       name: 'nats-stands-apart',
       comment: 'Who does not import rearguard/nats loads nothing of it, not even types.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/addons/nats(/|\\.ts$)|^src/(board|command)/' },
+      from: { path: '^src/', pathNot: '^src/nats\\.ts$|^src/addons/(nats|command)/' },
       to: { path: '^src/addons/nats/|node_modules/@nats-io/|^@nats-io/' },
     },
     {
@@ -136,10 +126,12 @@ module.exports = {
     },
     {
       name: 'node-in-its-room',
-      comment:
-        'Built-in modules of Node stay in runtime/node, so that browser bundles need none; journal/, nats/, board/, plugin/, report/ and command/ are for Node alone.',
+      comment: 'In the core, built-in modules of Node stay in platform/node, so that browser bundles need none.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(runtime/node|journal|nats|board|plugin|report|command)/' },
+      from: {
+        path: '^src/',
+        pathNot: '^src/(platform/node|addons/(journal|nats|monitor/(board|report)|plugin|command))/',
+      },
       to: { dependencyTypes: ['core'] },
     },
     {
@@ -156,19 +148,11 @@ module.exports = {
       name: 'inline-by-its-alias',
       comment: "Import '#inline': a path would put the runtime of workers into every browser bundle.",
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(link/inline|testing)/' },
+      from: { path: '^src/', pathNot: '^src/(crew/link/inline/|pool/extension)' },
       to: {
         path: '^src/crew/link/inline/',
         dependencyTypesNot: ['aliased', 'type-only'],
       },
-    },
-    {
-      name: 'optional-parts-stay-outside',
-      comment:
-        'terminal/, report/, otel/ and plugin/ need packages or files that not everybody wants: only their entry points, the board and the command load them.',
-      severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(terminal|report|otel|plugin|board|command)(/|\\.ts$)' },
-      to: { path: '^src/(terminal|report|otel|plugin)/' },
     },
     {
       name: 'no-orphans',

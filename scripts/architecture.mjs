@@ -2,7 +2,7 @@
 //   npm run arch              checks the rules of architecture-rules.cjs, import cycles and entry points; fails if the table is stale
 //   npm run arch -- --write   does the same, and updates the table
 import { readFileSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { cruise, format } from 'dependency-cruiser';
 import extractDepcruiseOptions from 'dependency-cruiser/config-utl/extract-depcruise-options';
 import extractTSConfig from 'dependency-cruiser/config-utl/extract-ts-config';
@@ -23,7 +23,10 @@ const ENTRY_POINTS = [
   'src/nats.ts',
 ];
 /** Folders that all others may use. The table leaves them out. */
-const EVERYWHERE = new Set(['contract']);
+const EVERYWHERE = new Set(['base', 'platform']);
+
+/** A folder with more files cannot be taken in at a glance. */
+const MAX_FILES = 20;
 
 const complaints = [];
 const options = await extractDepcruiseOptions('./scripts/architecture-rules.cjs');
@@ -48,6 +51,7 @@ if (graph.summary.error > 0) {
 const arrows = roomArrows(graph.modules);
 checkCircles(arrows);
 checkEntryPoints();
+checkFolderSizes(graph.modules);
 checkTable(table(arrows));
 
 for (const complaint of complaints) console.error(complaint);
@@ -76,6 +80,14 @@ function checkCircles(arrows) {
     complaints.push(`src: these rooms import each other in a circle: ${[...below.keys()].join(', ')}`);
 }
 
+function checkFolderSizes(modules) {
+  const folders = modules.filter(({ source }) => source.startsWith('src/')).map(({ source }) => dirname(source));
+  for (const folder of new Set(folders)) {
+    const count = folders.filter((each) => each === folder).length;
+    if (count > MAX_FILES) complaints.push(`${folder}: has ${count} files; give some of them a folder of their own`);
+  }
+}
+
 function checkEntryPoints() {
   for (const file of ENTRY_POINTS) {
     const text = ts.sys.readFile(file);
@@ -92,9 +104,9 @@ function checkEntryPoints() {
   }
 }
 
-/** Returns the top-level folder of `src` that holds a file. */
+/** Returns the room of the core, or the add-on, that holds a file. */
 function roomOf(file) {
-  return file.startsWith('src/') ? file.split('/')[1] : undefined;
+  return /^src\/((?:addons\/)?[^/]+)\//.exec(file)?.[1];
 }
 
 function isCode(dependency) {

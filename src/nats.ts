@@ -7,7 +7,7 @@
  */
 
 export { type Board, type BoardOptions, serveBoard } from './addons/monitor/board/serve-board.js';
-export type { HostPhase, HostStatus, WorkerHost } from './addons/nats/host/host-types.js';
+export type { WorkerHost } from './addons/nats/host/host-types.js';
 export {
   ConnectionError,
   ReplacedError,
@@ -28,3 +28,4 @@ export type {
 } from './addons/nats/options/nats-options.js';
 export type { SharedLimits } from './addons/nats/options/shared-limits.js';
 export { serveWorkers } from './addons/nats/serve-workers.js';
+export type { HostPhase, HostStatus } from './base/contract/pool-status.js';

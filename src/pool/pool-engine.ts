@@ -12,7 +12,7 @@ import type { CloneRules } from '../base/serialization/value-format.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { CrewEvents } from '../crew/crew.js';
 import { nextPhase, takesTasks } from '../quorum/pool-phase.js';
-import { Shutdown, type ShutdownConfig } from '../quorum/shutdown.js';
+import { Shutdown } from '../quorum/shutdown.js';
 import { StallWatch, stallWarning } from '../quorum/stall-warning.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
 import { CallLimit } from './calls/call-limit.js';
@@ -36,7 +36,6 @@ export interface PoolStages extends WorkerStages {
   /** For calls with a key, an affinity or an id. */
   readonly callRouting: Routing;
   readonly windows?: WindowIntake | undefined;
-  readonly termination: ShutdownConfig['termination'];
   /** The workers that were given up, but still run a native call. */
   readonly lingering: { readonly count: number } | undefined;
 }
@@ -98,7 +97,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     this.metrics = new StatusMetrics(config.now, config.concurrency);
     this.cloneRules = { checkClones: config.patience.checkClones, remote: config.remote };
     this.stages = assemble(this);
-    const { membership, calls, crew, dispatcher, queue, termination } = this.stages;
+    const { membership, calls, crew, dispatcher, queue } = this.stages;
     this.calls = new CallsBySolver((solver, isRouted) => {
       const feed = solver === undefined && !isRouted ? RUN_FEED : this.feeds.newId();
       const reuse = config.patience.checkClones ? new ReuseWatch() : undefined;
@@ -130,7 +129,6 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     this.shutdown = new Shutdown({
       crew,
       quorum$: this.quorum$,
-      termination,
       accounts: () => ({
         quiet: dispatcher.isQuiet,
         drained: this.feeds.size === 0 && this.calls.pending === 0,

@@ -9,7 +9,6 @@ import { makeQueue } from '../dispatch/queue/make-queue.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import { PoolMembership } from '../quorum/pool-members.js';
-import { termination } from '../quorum/termination.js';
 import { promiseSink } from '../results/promise-sink.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { routingOf } from './options/routing-option-rules.js';
@@ -100,7 +99,6 @@ export function assemblePool(
       warn,
       queue: makeQueue,
       callRouting: routingOf(options),
-      termination,
       windows: options.window && windowIntake(options.window),
     };
   });

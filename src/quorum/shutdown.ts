@@ -1,13 +1,13 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
 import type { Quorum } from '../base/contract/quorum.js';
 import { TeardownError } from '../base/errors/error-classes.js';
-import type { Ending, PoolCrew } from '../pool/pool-types.js';
-import type { RunProgress, Verdict } from './termination.js';
+import { type RunProgress, termination } from './termination.js';
+
+type Ending = { readonly error: unknown } | undefined;
 
 export interface ShutdownConfig {
-  readonly crew: PoolCrew;
+  readonly crew: { stop(): void; stopReplacing?(): void };
   readonly quorum$: Observable<Quorum>;
-  termination(quorum$: Observable<Quorum>, accounts$: Observable<RunProgress>): Observable<Verdict>;
   accounts(): RunProgress;
   /** Called once all workers and schedulers are gone. */
   over(teardownError: Ending): void;
@@ -50,7 +50,7 @@ export class Shutdown {
    */
   begin(closeIntake: () => void): void {
     if (this.accounts$) return;
-    const { crew, quorum$, termination, accounts } = this.config;
+    const { crew, quorum$, accounts } = this.config;
     this.accounts$ = new BehaviorSubject<RunProgress>({ quiet: false, drained: false });
     closeIntake();
     this.accounts$.next(accounts());

@@ -1,6 +1,5 @@
 import type { Subscription } from 'rxjs';
 import type { PoolStatus } from '../base/contract/pool-status.js';
-import type { FeedPool } from '../pool/streams/feed-lifecycle.js';
 
 /** The waits that `stopTimeout` ends are over so many ms after it. */
 const MARGIN_MS = 500;
@@ -9,7 +8,11 @@ const NAMED = 5;
 
 /** Calls `warn` once if a pool that is closing has made no progress for longer than `stopTimeout`. */
 export class StallWatch {
-  private readonly pool: Pick<FeedPool, 'after' | 'now' | 'patience'>;
+  private readonly pool: {
+    readonly patience: { readonly stopTimeout: number };
+    now(): number;
+    after(ms: number, work: () => void): Subscription;
+  };
   private readonly warn: (ms: number) => void;
   private progressAt: number;
   private timer: Subscription | undefined;

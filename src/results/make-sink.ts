@@ -1,8 +1,7 @@
 import type { Outcome } from '../base/contract/outcome.js';
-import type { CheckedSolveOptions } from '../pool/options/check-options.js';
 import { orderedSink } from './ordered-sink.js';
 import { outcomeSink } from './outcome-sink.js';
-import { processingSink } from './processing-sink.js';
+import { type Processing, processingSink } from './processing-sink.js';
 import { pullBuffer } from './pull-buffer.js';
 import { PushOutput } from './push-output.js';
 import type { Consumer, InContext, PullingConsumer, ResultSink, SinkEvents, ValueOutput } from './result-sink.js';
@@ -17,7 +16,7 @@ export type ResultConsumer =
 /** Creates the sink for a consumer and the options of its stream. */
 export function makeSink(
   target: ResultConsumer,
-  options: CheckedSolveOptions<unknown, unknown>,
+  options: Processing & { readonly resultCapacity: number },
   inContext: InContext,
   events: SinkEvents,
 ): ResultSink {
@@ -33,12 +32,7 @@ export function makeSink(
   );
 }
 
-function valuesSink(
-  output: ValueOutput,
-  options: CheckedSolveOptions<unknown, unknown>,
-  inContext: InContext,
-  events: SinkEvents,
-): ResultSink {
+function valuesSink(output: ValueOutput, options: Processing, inContext: InContext, events: SinkEvents): ResultSink {
   const values = valueSink(output, inContext, events);
   const isProcessed = options.processResult ?? options.deadLetters ?? options.onOutcome;
   return isProcessed ? processingSink(options, values, output, inContext, events) : values;

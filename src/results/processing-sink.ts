@@ -1,14 +1,19 @@
 import type { FailedAttempt } from '../base/contract/outcome.js';
-import type { CheckedSolveOptions } from '../pool/options/check-options.js';
+import type { SolveOptions } from '../base/contract/pool-options.js';
 import { CallQueue } from './call-queue.js';
 import { type Delivery, delivery, timeAt } from './delivery.js';
 import { OutcomeHook } from './outcome-hook.js';
 import type { InContext, ResultSink, SinkEvents, ValueOutput } from './result-sink.js';
 
-export type Processing = Pick<
-  CheckedSolveOptions<unknown, unknown>,
-  'processResult' | 'deadLetters' | 'onOutcome' | 'processConcurrency' | 'ordered'
->;
+type Options = SolveOptions<unknown, unknown>;
+
+export interface Processing {
+  readonly processResult: Options['processResult'];
+  readonly deadLetters: Options['deadLetters'];
+  readonly onOutcome: Options['onOutcome'];
+  readonly processConcurrency: number;
+  readonly ordered: boolean;
+}
 
 /**
  * Passes results to `processResult` and failed tasks to `deadLetters`, then both to `onOutcome`, and awaits each call.

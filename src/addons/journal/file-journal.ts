@@ -1,8 +1,7 @@
 import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
-import type { CheckedSolveOptions } from '../../pool/options/check-options.js';
-import type { KeptStream, StreamJournal } from '../../pool/streams/stream-journal.js';
+import type { CheckedSolveOptions, KeptStream, StreamJournal } from '../../pool/extension.js';
 import { refuseBrokerOptions } from './broker-options.js';
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';

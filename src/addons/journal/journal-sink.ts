@@ -1,9 +1,6 @@
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Task, WorkerId } from '../../base/contract/task.js';
-import type { CheckedSolveOptions } from '../../pool/options/check-options.js';
-import type { MakeSink } from '../../pool/streams/stream-journal.js';
-import type { ResultConsumer } from '../../results/make-sink.js';
-import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
+import type { CheckedSolveOptions, MakeSink, ResultConsumer, ResultSink, SinkEvents } from '../../pool/extension.js';
 import { LineWriter } from './format/line-writer.js';
 import { attemptText, failureText } from './format/record-text.js';
 import { toText } from './format/value-text.js';

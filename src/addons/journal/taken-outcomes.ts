@@ -1,5 +1,5 @@
 import { isThenable } from '../../base/interop/is-thenable.js';
-import type { ResultConsumer } from '../../results/make-sink.js';
+import type { ResultConsumer } from '../../pool/extension.js';
 
 /** A result on its way to the consumer, with the place of its outcome in the journal. */
 export class Receipt {

@@ -7,10 +7,7 @@ import type {
 } from '../../base/contract/named-solvers.js';
 import type { OnlyWithFile, ResultOf, TaskOf, WorkerModule } from '../../base/contract/worker-input.js';
 import { abortedBy } from '../../base/interop/abort-listeners.js';
-import { WorkerPool } from '../../pool/api/worker-pool-observable.js';
-import type { StartRun } from '../../pool/mission/mission-run.js';
-import { SharedMissionRun } from '../../pool/mission/share-run-among-subscribers.js';
-import { sourceFor, streamOf } from '../../pool/streams/feed-request.js';
+import { SharedMissionRun, type StartRun, sourceFor, streamOf, WorkerPool } from '../../pool/extension.js';
 import { connectorOf } from './connector-of.js';
 import { openRemotePool } from './controller/remote-crew.js';
 import { DurableRun } from './durable/durable-run.js';

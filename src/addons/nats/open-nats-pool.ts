@@ -1,9 +1,6 @@
 import type { OnlyWithSolvers, SolversOf } from '../../base/contract/named-solvers.js';
 import type { OnlyWithFile, ResultOf, TaskOf, WorkerModule } from '../../base/contract/worker-input.js';
-import type { NamedPool } from '../../pool/api/named-pool.js';
-import { Pool } from '../../pool/api/pool.js';
-import { checkTaskOptions } from '../../pool/options/check-options.js';
-import { streams } from '../../pool/streams/result-streams.js';
+import { checkTaskOptions, type NamedPool, Pool, streams } from '../../pool/extension.js';
 import { connectorOf } from './connector-of.js';
 import { openRemotePool } from './controller/remote-crew.js';
 import { checkOpenNatsPool } from './options/check-nats-options.js';

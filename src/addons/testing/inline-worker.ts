@@ -2,11 +2,8 @@ import type { BatchSolverModule, SolveBatch } from '../../base/contract/batch-so
 import type { LinkFault } from '../../base/contract/link-fault.js';
 import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
-import { checkHooks } from '../../crew/check-worker.js';
-import { inlineLinks } from '../../crew/link/inline/inline-link.js';
 import { callable, checkAll, or } from '../../platform/option-rules.js';
-import { selectSolver } from '../../worker/select-solver.js';
-import { windowSolver } from '../../worker/window-solver.js';
+import { checkHooks, inlineLinks, selectSolver, windowSolver } from '../../pool/extension.js';
 import { linkFaults } from './check-link-faults.js';
 
 /** Options of `inlineWorker`. */

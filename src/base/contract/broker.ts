@@ -96,3 +96,50 @@ export interface BrokerStream {
   purge(before: number, reply: Reply<undefined>): void;
   delete(reply: Reply<undefined>): void;
 }
+
+/** A host or a controller of `inlineNats`. Once it has ended, these methods do nothing. */
+export interface InlineClient {
+  /**
+   * Ends it as if its process were killed. It sends and receives nothing more, so the others have to notice its
+   * silence. Then it fails with a `RearguardError` and releases its workers, scheduler and timers.
+   */
+  kill(): void;
+  /**
+   * Takes its connection away for a while. It keeps running, but all messages to and from it are lost.
+   *
+   * @param ms - how long, in milliseconds, from 0.
+   * @throws OptionError: `ms` is invalid.
+   */
+  cutOff(ms: number): void;
+}
+
+/** A stand-in for a NATS server. Made by `inlineNats`. */
+export interface InlineNats {
+  /** @internal */
+  readonly connector: Connector;
+  /** Bytes that the server stores at this moment. */
+  readonly storedBytes: number;
+  /**
+   * Finds a running host.
+   *
+   * @param name - the option `host` of its `serveWorkers`.
+   * @throws OptionError: there is no such host.
+   */
+  host(name: string): InlineClient;
+  /**
+   * Finds a running controller: a `natsPool` with a subscriber, or an `openNatsPool`.
+   *
+   * @param index - its place among those that are running: 0 is the oldest, and -1 the newest. Default 0.
+   * @throws OptionError: there is no such controller.
+   */
+  controller(index?: number): InlineClient;
+  /**
+   * Restarts the server. It keeps what it has stored, and loses the messages that are under way.
+   *
+   * @param ms - how long it is down, in milliseconds, from 0. Default 0.
+   * @throws OptionError: `ms` is invalid.
+   */
+  restart(ms?: number): void;
+  /** Deletes all that the server has stored, as an operator might by mistake. */
+  deleteStreams(): void;
+}

@@ -138,3 +138,25 @@ export type SolverStatus = Pick<
   | 'queuedMs'
   | 'ranMs'
 >;
+
+/** Phase of a host: `connecting` (also until its first worker is ready), then `waiting` (for a controller) and `serving` in turns, then `leaving` (takes nothing new), and `stopped` or `failed`. */
+export type HostPhase = 'connecting' | 'waiting' | 'serving' | 'leaving' | 'stopped' | 'failed';
+
+/** State and counters of a host at one moment. */
+export interface HostStatus extends HostDetails {
+  readonly phase: HostPhase;
+  /** Name of the host in the status of its controllers. */
+  readonly host: string;
+  /** Number of controllers that it serves now. */
+  readonly controllers: number;
+  /** Attempts that its workers have ended, or that were lost with a worker. */
+  readonly done: number;
+  /** Number of these attempts that failed. */
+  readonly failed: number;
+  /** Tasks that came to it after an earlier attempt, here or elsewhere, had failed or was lost. */
+  readonly redelivered: number;
+  /** Milliseconds that its workers have spent running tasks. */
+  readonly busyMs: number;
+  /** Workers that exited unexpectedly or had to be terminated by force. */
+  readonly lostWorkers: number;
+}

@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { distinctUntilChanged, EMPTY, map, switchMap, timer } from 'rxjs';
-import type { WorkerPool } from '../../../pool/api/worker-pool-observable.js';
+import type { WorkerPool } from '../../../pool/extension.js';
 import { isPresent } from '../../monitor/terminal/progress-lines.js';
 import { unstoredNatsPool } from '../../nats/nats-pool.js';
 import type { NatsPoolOptions } from '../../nats/options/nats-options.js';

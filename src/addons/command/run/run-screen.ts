@@ -1,5 +1,5 @@
 import process from 'node:process';
-import type { WorkerPool } from '../../../pool/api/worker-pool-observable.js';
+import type { WorkerPool } from '../../../pool/extension.js';
 import { type Progress, showProgress } from '../../monitor/terminal/show-progress.js';
 import { TextOutput, type WriteText, writerOf } from './text-output.js';
 

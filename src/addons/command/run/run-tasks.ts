@@ -5,9 +5,7 @@ import type { SolveOptions, WorkerPoolOptions } from '../../../base/contract/poo
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import { PoolClosedError } from '../../../base/errors/error-classes.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
-import { drainOnSignals } from '../../../pool/api/drain-on-signals.js';
-import { workerPool } from '../../../pool/api/worker-pool.js';
-import type { WorkerPool } from '../../../pool/api/worker-pool-observable.js';
+import { drainOnSignals, type WorkerPool, workerPool } from '../../../pool/extension.js';
 import { fileJournal } from '../../journal/file-journal.js';
 import { readJournal } from '../../journal/read-journal.js';
 import { UsageError } from '../command-line.js';

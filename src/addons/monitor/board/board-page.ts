@@ -1,5 +1,4 @@
-import type { PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
-import type { HostStatus } from '../../nats/host/host-types.js';
+import type { HostStatus, PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
 import { about, count, duration, number, perSecond } from '../terminal/format-numbers.js';
 import { isPresent } from '../terminal/progress-lines.js';
 import { type BoardHistory, MOST_SAMPLES } from './board-history.js';

@@ -1,5 +1,4 @@
-import type { PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
-import type { HostStatus } from '../../nats/host/host-types.js';
+import type { HostStatus, PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
 import { isPresent } from '../terminal/progress-lines.js';
 import { type AnyStatus, isOfHost, lagOf, oldestMsOf } from './status-figures.js';
 

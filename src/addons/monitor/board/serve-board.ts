@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
 import { firstValueFrom, isObservable, type Observable, take } from 'rxjs';
 import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { PoolStatus } from '../../../base/contract/pool-status.js';
+import type { HostStatus, PoolStatus } from '../../../base/contract/pool-status.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
 import {
@@ -17,7 +17,6 @@ import {
   refusal,
   text,
 } from '../../../platform/option-rules.js';
-import type { HostStatus } from '../../nats/host/host-types.js';
 import { BoardHistory, SAMPLE_MS } from './board-history.js';
 import { boardPage } from './board-page.js';
 import { contentSecurityPolicy } from './page-assets.js';

@@ -1,5 +1,4 @@
-import type { PoolStatus } from '../../../base/contract/pool-status.js';
-import type { HostStatus } from '../../nats/host/host-types.js';
+import type { HostStatus, PoolStatus } from '../../../base/contract/pool-status.js';
 import { isPresent } from '../terminal/progress-lines.js';
 
 /** The status of a controller, of a pool on one machine, or of a host. */

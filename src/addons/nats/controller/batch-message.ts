@@ -1,8 +1,7 @@
 import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
 import type { TasksFrame } from '../../../base/wire/worker-frames.js';
-import type { PlanState } from '../../../dispatch/plan/model/plan-state.js';
-import { NO_KEY } from '../../../dispatch/queue/key-and-priority.js';
+import { NO_KEY, type PlanState } from '../../../pool/extension.js';
 import type { BatchMessage } from '../protocol/messages.js';
 import type { JournalEntries } from './journal-port.js';
 

@@ -5,12 +5,14 @@ import type { WorkerId } from '../../../base/contract/task.js';
 import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
 import { AttemptLines } from '../../../platform/node/logs/attempt-lines.js';
-import type { PoolEngine } from '../../../pool/pool-engine.js';
-import type { PoolCrew } from '../../../pool/pool-types.js';
-import { withText } from '../../../pool/status/status-text.js';
-import { ThroughputMeter } from '../../../pool/status/throughput.js';
-import { assemblePool } from '../../../pool/topology.js';
-import type { MemberHandle } from '../../../quorum/quorum-members.js';
+import {
+  assemblePool,
+  type MemberHandle,
+  type PoolCrew,
+  type PoolEngine,
+  ThroughputMeter,
+  withText,
+} from '../../../pool/extension.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import { checkMessageSize } from '../protocol/channel.js';
 import { encode } from '../protocol/codec.js';

@@ -3,7 +3,7 @@ import type { StreamFault } from '../../../base/contract/broker.js';
 import type { HostDetails } from '../../../base/contract/pool-status.js';
 import type { MemberState } from '../../../base/contract/quorum.js';
 import type { WorkerId } from '../../../base/contract/task.js';
-import type { MemberHandle } from '../../../quorum/quorum-members.js';
+import type { MemberHandle } from '../../../pool/extension.js';
 import type { Channel } from '../protocol/channel.js';
 import type { DownMessage, UpMessage } from '../protocol/messages.js';
 

@@ -1,8 +1,4 @@
-import type { Dispatcher } from '../../../dispatch/dispatcher.js';
-import { taskOf } from '../../../dispatch/plan/model/leases.js';
-import type { Feed } from '../../../dispatch/plan/model/plan-state.js';
-import { MAX_CREDIT } from '../../../dispatch/plan/model/result-room.js';
-import { DEFAULT_BYTES } from '../../../pool/streams/byte-limit.js';
+import { DEFAULT_BYTES, type Dispatcher, type Feed, MAX_CREDIT, taskOf } from '../../../pool/extension.js';
 import type { Answer } from '../protocol/messages.js';
 
 /** Weight of a smaller result in the estimate. A larger one counts at once. */

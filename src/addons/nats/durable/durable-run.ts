@@ -1,13 +1,17 @@
 import type { Broker, Connector } from '../../../base/contract/broker.js';
 import type { OpenSource, SourceSink } from '../../../base/contract/source.js';
 import { OptionError, PoolClosedError } from '../../../base/errors/error-classes.js';
-import type { RunCore } from '../../../pool/mission/mission-run.js';
-import type { Ending, FeedHandle } from '../../../pool/pool-types.js';
-import { DEFAULT_BYTES } from '../../../pool/streams/byte-limit.js';
-import { type Destination, streamFrom } from '../../../pool/streams/feed-request.js';
-import type { MakeSink } from '../../../pool/streams/stream-journal.js';
-import { makeSink } from '../../../results/make-sink.js';
-import type { SinkEvents } from '../../../results/result-sink.js';
+import {
+  DEFAULT_BYTES,
+  type Destination,
+  type Ending,
+  type FeedHandle,
+  type MakeSink,
+  makeSink,
+  type RunCore,
+  type SinkEvents,
+  streamFrom,
+} from '../../../pool/extension.js';
 import type { JournalPort } from '../controller/journal-port.js';
 import { RemoteCrew } from '../controller/remote-crew.js';
 import { ResultBudget } from '../controller/result-budget.js';

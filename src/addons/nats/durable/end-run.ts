@@ -1,7 +1,7 @@
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { encodeError } from '../../../base/wire/encode-error.js';
 import type { EncodedError } from '../../../base/wire/worker-frames.js';
-import type { Ending } from '../../../pool/pool-types.js';
+import type { Ending } from '../../../pool/extension.js';
 import type { RemoteCrew } from '../controller/remote-crew.js';
 import { ConnectionError, ReplacedError, RunDeletedError, StorageFullError } from '../nats-errors.js';
 import type { Lead } from './leader-election.js';

@@ -1,8 +1,7 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
-import type { MakeSink } from '../../../pool/streams/stream-journal.js';
-import type { Consumer, ResultSink, SinkEvents } from '../../../results/result-sink.js';
+import type { Consumer, MakeSink, ResultSink, SinkEvents } from '../../../pool/extension.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import type { Pin, Pins } from './pins.js';
 

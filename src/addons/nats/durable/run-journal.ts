@@ -2,7 +2,7 @@ import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import type { Restored } from '../../../base/contract/source.js';
 import type { Task } from '../../../base/contract/task.js';
-import { eta } from '../../../pool/status/throughput.js';
+import { eta } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure } from '../../journal/format/failure-codec.js';
 import type { JournalEntries } from '../controller/journal-port.js';
 import type { ResultBudget } from '../controller/result-budget.js';

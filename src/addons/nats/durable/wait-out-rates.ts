@@ -1,5 +1,4 @@
-import type { Dispatcher } from '../../../dispatch/dispatcher.js';
-import type { PlanState } from '../../../dispatch/plan/model/plan-state.js';
+import type { Dispatcher, PlanState } from '../../../pool/extension.js';
 import type { RunStore } from './run-store.js';
 import type { StateRecord } from './state-record.js';
 

@@ -1,4 +1,4 @@
-import type { Crew } from '../../../crew/crew.js';
+import type { Crew } from '../../../pool/extension.js';
 import type { BroadcastMessage } from '../protocol/messages.js';
 import type { Timers } from '../protocol/timers.js';
 

@@ -8,16 +8,22 @@ import { SpawnError, TeardownError } from '../../../base/errors/error-classes.js
 import { decodeError } from '../../../base/wire/decode-error.js';
 import { elapsedMs, type RunningLease } from '../../../base/wire/shared-lease-state.js';
 import type { UpFrame } from '../../../base/wire/worker-frames.js';
-import type { Crew, CrewEvents } from '../../../crew/crew.js';
-import type { Loss } from '../../../crew/link/link.js';
-import { windowLinks } from '../../../crew/link/window-link.js';
-import { forcedLoss } from '../../../crew/restart-policy.js';
-import { ObserverHub } from '../../../dispatch/observer-hub.js';
 import type { PrintedBy } from '../../../platform/platform-types.js';
-import { clockOf, openLinks } from '../../../pool/open-workers.js';
-import { createCrew } from '../../../pool/topology.js';
-import { describeLoss, noWorkersError, replacementWarning } from '../../../pool/worker-events.js';
-import { PoolMembership } from '../../../quorum/pool-members.js';
+import {
+  type Crew,
+  type CrewEvents,
+  clockOf,
+  createCrew,
+  describeLoss,
+  forcedLoss,
+  type Loss,
+  noWorkersError,
+  ObserverHub,
+  openLinks,
+  PoolMembership,
+  replacementWarning,
+  windowLinks,
+} from '../../../pool/extension.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
 import { newHostWorker } from './host-model.js';
 import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';

@@ -2,13 +2,12 @@
 import { type Observable, Subject } from 'rxjs';
 import type { Broker, Connector } from '../../../base/contract/broker.js';
 import type { LogLine } from '../../../base/contract/log-line.js';
-import type { HostDetails } from '../../../base/contract/pool-status.js';
+import type { HostDetails, HostPhase, HostStatus } from '../../../base/contract/pool-status.js';
 import type { Quorum } from '../../../base/contract/quorum.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { TeardownError } from '../../../base/errors/error-classes.js';
 import type { PrintedBy } from '../../../platform/platform-types.js';
-import type { Ending } from '../../../pool/pool-types.js';
-import { statusStream } from '../../../pool/status/status-stream.js';
+import { type Ending, statusStream } from '../../../pool/extension.js';
 import { RunDeletedError } from '../nats-errors.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
 import { type ControllerNotice, type HostNotice, INHERITED, type Parting, type Terms } from '../protocol/messages.js';
@@ -22,7 +21,7 @@ import { DeletedRunDetector } from './deleted-run-detector.js';
 import { HostCrew } from './host-crew.js';
 import { batchesOf, batchOfLease, openIn } from './host-model.js';
 import { HostSession } from './host-session.js';
-import type { HostPhase, HostStatus, WorkerHost } from './host-types.js';
+import type { WorkerHost } from './host-types.js';
 
 /** A host, from connecting to leaving. */
 export class HostLifecycle implements WorkerHost {

@@ -1,6 +1,6 @@
 import { SmallSet } from '../../../base/collections/small-set.js';
 import type { LeaseId, WorkerId } from '../../../base/contract/task.js';
-import type { Abandonment } from '../../../dispatch/plan/model/worker-ledger.js';
+import type { Abandonment } from '../../../pool/extension.js';
 import type { BatchMessage, TaskName, Terms, UpMessage } from '../protocol/messages.js';
 
 /** A controller, as the scheduler of a host sees it. */

@@ -1,30 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Observable } from 'rxjs';
 import type { LogLine } from '../../../base/contract/log-line.js';
-import type { HostDetails } from '../../../base/contract/pool-status.js';
+import type { HostStatus } from '../../../base/contract/pool-status.js';
 import type { Quorum } from '../../../base/contract/quorum.js';
-
-/** Phase of a host: `connecting` (also until its first worker is ready), then `waiting` (for a controller) and `serving` in turns, then `leaving` (takes nothing new), and `stopped` or `failed`. */
-export type HostPhase = 'connecting' | 'waiting' | 'serving' | 'leaving' | 'stopped' | 'failed';
-
-/** State and counters of a host at one moment. */
-export interface HostStatus extends HostDetails {
-  readonly phase: HostPhase;
-  /** Name of the host in the status of its controllers. */
-  readonly host: string;
-  /** Number of controllers that it serves now. */
-  readonly controllers: number;
-  /** Attempts that its workers have ended, or that were lost with a worker. */
-  readonly done: number;
-  /** Number of these attempts that failed. */
-  readonly failed: number;
-  /** Tasks that came to it after an earlier attempt, here or elsewhere, had failed or was lost. */
-  readonly redelivered: number;
-  /** Milliseconds that its workers have spent running tasks. */
-  readonly busyMs: number;
-  /** Workers that exited unexpectedly or had to be terminated by force. */
-  readonly lostWorkers: number;
-}
 
 /** A crew on this machine that serves the controllers of a pool. Created by `serveWorkers`. */
 export interface WorkerHost extends AsyncDisposable {

@@ -1,6 +1,6 @@
 import type { WorkerId } from '../../../base/contract/task.js';
-import type { Crew } from '../../../crew/crew.js';
 import type { SpinWait } from '../../../platform/spin-wait.js';
+import type { Crew } from '../../../pool/extension.js';
 
 /** Time for a worker to wake up and answer a tiny task, also on a virtual machine. */
 export const SPIN_MS = 0.2;

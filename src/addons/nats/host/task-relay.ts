@@ -4,11 +4,14 @@ import { cloneError } from '../../../base/serialization/clone-error.js';
 import { encodeError } from '../../../base/wire/encode-error.js';
 import { type RunningLease, tagOf } from '../../../base/wire/shared-lease-state.js';
 import type { EncodedError, OutcomesFrame, PartsRun, UpFrame } from '../../../base/wire/worker-frames.js';
-import type { Crew } from '../../../crew/crew.js';
-import type { Loss, OpenLink } from '../../../crew/link/link.js';
-import { forcedLoss } from '../../../crew/restart-policy.js';
-import { DeadlineTimer } from '../../../dispatch/deadline-timer.js';
-import { timeoutError } from '../../../dispatch/task-errors.js';
+import {
+  type Crew,
+  DeadlineTimer,
+  forcedLoss,
+  type Loss,
+  type OpenLink,
+  timeoutError,
+} from '../../../pool/extension.js';
 import { INHERITED, itemAt } from '../protocol/messages.js';
 import {
   aboutOf,

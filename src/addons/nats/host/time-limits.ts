@@ -1,10 +1,14 @@
 import type { SchedulerLike } from 'rxjs';
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
-import type { Crew } from '../../../crew/crew.js';
-import { DeadlineTimer } from '../../../dispatch/deadline-timer.js';
-import { ABANDONED, newWorkerLedger, type WorkerLedger } from '../../../dispatch/plan/model/worker-ledger.js';
-import { scanTimeouts } from '../../../dispatch/timeout-scan.js';
 import { fairClock, wallClock } from '../../../platform/clocks.js';
+import {
+  ABANDONED,
+  type Crew,
+  DeadlineTimer,
+  newWorkerLedger,
+  scanTimeouts,
+  type WorkerLedger,
+} from '../../../pool/extension.js';
 import { type HostWorker, openPositions, timeoutAt } from './host-model.js';
 
 export interface TimeLimitsConfig {

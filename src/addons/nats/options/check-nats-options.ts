@@ -1,5 +1,4 @@
 import { OptionError } from '../../../base/errors/error-classes.js';
-import { checkWorker } from '../../../crew/check-worker.js';
 import {
   checkAll,
   isRecord,
@@ -17,13 +16,17 @@ import {
   type CheckedPoolOptions,
   type CheckedSolveOptions,
   type CheckedWorker,
+  checkCombination,
   checkPoolOptions,
+  checkWindowLimits,
+  checkWorker,
+  fitToWindows,
+  label,
+  poolRules,
+  routingRules,
   schedulerRule,
-} from '../../../pool/options/check-options.js';
-import { poolRules } from '../../../pool/options/pool-option-rules.js';
-import { routingRules } from '../../../pool/options/routing-option-rules.js';
-import { checkCombination, label, solveRules } from '../../../pool/options/solve-option-rules.js';
-import { checkWindowLimits, fitToWindows } from '../../../pool/options/window-option-rules.js';
+  solveRules,
+} from '../../../pool/extension.js';
 import { refuseBrokerOptions } from '../../journal/broker-options.js';
 import type { NatsConnect, NatsPoolOptions, WhenLeft } from './nats-options.js';
 import { type CheckedShared, checkSharedWindows, replicasRule, sharedRule } from './shared-limits.js';

@@ -1,8 +1,8 @@
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
+import type { InlineNats } from '../../../base/contract/broker.js';
 import type { OpenPoolOptions, PoolOptions, SolveOptions } from '../../../base/contract/pool-options.js';
 import type { Scheduler } from '../../../base/contract/scheduler.js';
 import type { NamedWorker, WorkerInput } from '../../../base/contract/worker-input.js';
-import type { InlineNats } from '../../testing/nats/inline-nats.js';
 import type { SharedLimits } from './shared-limits.js';
 
 /**

@@ -1,6 +1,6 @@
 import type { PerKey, Rate } from '../../../base/contract/pool-options.js';
 import { flag, need, nested, or, type Rule, refusal } from '../../../platform/option-rules.js';
-import { limitRules } from '../../../pool/options/routing-option-rules.js';
+import { limitRules } from '../../../pool/extension.js';
 import type { Limit } from '../shared/claim-table.js';
 
 /**

@@ -4,7 +4,7 @@ import type { HostDetails } from '../../../base/contract/pool-status.js';
 import type { SolverOffer } from '../../../base/contract/solver.js';
 import type { LeaseId, WorkerId } from '../../../base/contract/task.js';
 import type { DownFrame, EncodedError, TasksFrame, UpFrame } from '../../../base/wire/worker-frames.js';
-import type { Loss } from '../../../crew/link/link.js';
+import type { Loss } from '../../../pool/extension.js';
 
 /** What a task is called by every controller of a run: its number in the scheduler, or a text for a child task. */
 export type TaskName = number | string;

@@ -1,5 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
-import { type CancelTimer, type StartTimer, timersOf } from '../../../crew/timers.js';
+import { type CancelTimer, type StartTimer, timersOf } from '../../../pool/extension.js';
 
 /** Timers that end together. */
 export class Timers {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { DeadlineTimer } from '../../../dispatch/deadline-timer.js';
+import { DeadlineTimer } from '../../../pool/extension.js';
 import type { LogConfig } from './claim-log.js';
 import { ClaimReplica, type Statement } from './claim-replica.js';
 import type { Claim, Limit } from './claim-table.js';

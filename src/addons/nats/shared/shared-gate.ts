@@ -1,12 +1,17 @@
 import type { Connector } from '../../../base/contract/broker.js';
 import type { LeaseId, Task } from '../../../base/contract/task.js';
-import type { Dispatcher } from '../../../dispatch/dispatcher.js';
-import { taskOf } from '../../../dispatch/plan/model/leases.js';
-import type { Feed, Gate, PlanState, WorkerLedger } from '../../../dispatch/plan/model/plan-state.js';
-import { NO_KEY } from '../../../dispatch/queue/key-and-priority.js';
-import { newRouter } from '../../../dispatch/queue/routing/router.js';
 import { refusal } from '../../../platform/option-rules.js';
-import type { PoolEngine } from '../../../pool/pool-engine.js';
+import {
+  type Dispatcher,
+  type Feed,
+  type Gate,
+  NO_KEY,
+  newRouter,
+  type PlanState,
+  type PoolEngine,
+  taskOf,
+  type WorkerLedger,
+} from '../../../pool/extension.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import type { CheckedShared } from '../options/shared-limits.js';
 import { type Permit, Permits } from './permits.js';

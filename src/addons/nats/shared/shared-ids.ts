@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Task } from '../../../base/contract/task.js';
-import { type DuplicateQueue, Duplicates, type SharedOutcome } from '../../../dispatch/queue/routing/duplicates.js';
+import { type DuplicateQueue, Duplicates, type SharedOutcome } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure, type Failure } from '../../journal/format/failure-codec.js';
 import { joined, piecesOf } from '../protocol/byte-parts.js';
 import { decode, encode } from '../protocol/codec.js';

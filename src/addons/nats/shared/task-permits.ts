@@ -1,9 +1,5 @@
 import type { Task } from '../../../base/contract/task.js';
-import type { Dispatcher } from '../../../dispatch/dispatcher.js';
-import { markFeedChanged } from '../../../dispatch/plan/model/change-tracking.js';
-import { retryDue } from '../../../dispatch/plan/model/keys-of-abandoned-tasks.js';
-import type { Feed } from '../../../dispatch/plan/model/plan-state.js';
-import { NO_KEY } from '../../../dispatch/queue/key-and-priority.js';
+import { type Dispatcher, type Feed, markFeedChanged, NO_KEY, retryDue } from '../../../pool/extension.js';
 import { type Permit, type Permits, resourceOf } from './permits.js';
 import { SharedIds } from './shared-ids.js';
 

@@ -1,7 +1,7 @@
 import type { Subscription } from 'rxjs';
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
-import { soon } from '../../../crew/link/inline/simulated-channel.js';
 import { rxjsClock } from '../../../platform/clocks.js';
+import { soon } from '../../../pool/extension.js';
 
 /** One direction of a connection. As with TCP, no message overtakes another. */
 export class DelayLine {

@@ -1,7 +1,7 @@
 import { Subscription } from 'rxjs';
 import type { Broker, BrokerClient, BrokerStream, Reply } from '../../../base/contract/broker.js';
-import { soon } from '../../../crew/link/inline/simulated-channel.js';
 import { rxjsClock } from '../../../platform/clocks.js';
+import { soon } from '../../../pool/extension.js';
 import { DelayLine } from './delay-line.js';
 import type { Conditions, InlineMessage } from './inline-nats-options.js';
 import { type Answer, fault, type StreamStore } from './stream-store.js';

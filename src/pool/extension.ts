@@ -1,0 +1,67 @@
+// All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
+export { checkHooks, checkWorker } from '../crew/check-worker.js';
+export type { Crew, CrewEvents } from '../crew/crew.js';
+export { inlineLinks } from '../crew/link/inline/inline-link.js';
+export { soon } from '../crew/link/inline/simulated-channel.js';
+export type { Loss, OpenLink } from '../crew/link/link.js';
+export { windowLinks } from '../crew/link/window-link.js';
+export { forcedLoss } from '../crew/restart-policy.js';
+export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
+export { DeadlineTimer } from '../dispatch/deadline-timer.js';
+export type { Dispatcher } from '../dispatch/dispatcher.js';
+export { ObserverHub } from '../dispatch/observer-hub.js';
+export { markFeedChanged } from '../dispatch/plan/model/change-tracking.js';
+export { retryDue } from '../dispatch/plan/model/keys-of-abandoned-tasks.js';
+export { serves } from '../dispatch/plan/model/lanes.js';
+export { taskOf } from '../dispatch/plan/model/leases.js';
+export type { Feed, Gate, PlanState } from '../dispatch/plan/model/plan-state.js';
+export { MAX_CREDIT } from '../dispatch/plan/model/result-room.js';
+export {
+  ABANDONED,
+  type Abandonment,
+  newWorkerLedger,
+  type WorkerLedger,
+} from '../dispatch/plan/model/worker-ledger.js';
+export { NO_KEY } from '../dispatch/queue/key-and-priority.js';
+export { type DuplicateQueue, Duplicates, type SharedOutcome } from '../dispatch/queue/routing/duplicates.js';
+export { newRouter } from '../dispatch/queue/routing/router.js';
+export { retryAfter } from '../dispatch/retry-policy.js';
+export { taskError, timeoutError } from '../dispatch/task-errors.js';
+export { scanTimeouts } from '../dispatch/timeout-scan.js';
+export { PoolMembership } from '../quorum/pool-members.js';
+export type { MemberHandle } from '../quorum/quorum-members.js';
+export { makeSink, type ResultConsumer } from '../results/make-sink.js';
+export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
+export { selectSolver } from '../worker/select-solver.js';
+export { windowSolver } from '../worker/window-solver.js';
+export { drainOnSignals } from './api/drain-on-signals.js';
+export type { NamedPool } from './api/named-pool.js';
+export { Pool } from './api/pool.js';
+export { workerPool } from './api/worker-pool.js';
+export { WorkerPool } from './api/worker-pool-observable.js';
+export type { RunCore, StartRun } from './mission/mission-run.js';
+export { SharedMissionRun } from './mission/share-run-among-subscribers.js';
+export { clockOf, openLinks } from './open-workers.js';
+export {
+  type CheckedPoolOptions,
+  type CheckedSolveOptions,
+  type CheckedWorker,
+  checkPoolOptions,
+  checkTaskOptions,
+  schedulerRule,
+} from './options/check-options.js';
+export { poolRules } from './options/pool-option-rules.js';
+export { limitRules, routingRules } from './options/routing-option-rules.js';
+export { checkCombination, label, solveRules } from './options/solve-option-rules.js';
+export { checkWindowLimits, fitToWindows } from './options/window-option-rules.js';
+export type { PoolEngine } from './pool-engine.js';
+export type { Ending, FeedHandle, PoolCrew } from './pool-types.js';
+export { statusStream } from './status/status-stream.js';
+export { withText } from './status/status-text.js';
+export { eta, ThroughputMeter } from './status/throughput.js';
+export { DEFAULT_BYTES } from './streams/byte-limit.js';
+export { type Destination, sourceFor, streamFrom, streamOf } from './streams/feed-request.js';
+export { streams } from './streams/result-streams.js';
+export type { KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
+export { assemblePool, createCrew } from './topology.js';
+export { describeLoss, noWorkersError, replacementWarning } from './worker-events.js';
