@@ -34,8 +34,7 @@ rearguard run --nats URL --name NAME [--on LABEL] [FILE…]  the same, on hosts
   --priority FIELD  tasks with a higher number in FIELD run first
   --journal FILE    keep all outcomes in FILE, so that a killed run can go on
   --resume          continue the journal (--retry-failed: also redo failures)
-  --id FIELD        what names a task in the journal        (default: all of it)
-  --repeated-ids X  if an id comes twice: error, skip           (default error)
+  --id FIELD        names a task in the journal (--repeated-ids error or skip)
   --progress WHEN   auto, always, never (--board :PORT: as a page with /metrics)
   --report FILE     write a page about the run (--trace FILE: for Perfetto)
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
