@@ -1,8 +1,9 @@
 import process from 'node:process';
 import { distinctUntilChanged, map, of } from 'rxjs';
 import { drainOn, signals } from '#platform';
-import type { HostStatus, WorkerHost } from '../../../base/contract/pool-status.js';
+import type { HostStatus } from '../../../base/contract/pool-status.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
+import type { WorkerHost } from '../../nats/host/host-types.js';
 import { serveWorkers } from '../../nats/serve-workers.js';
 import { printFailure } from '../print-failure.js';
 import { checkWorkerFile } from '../run/input-files.js';
