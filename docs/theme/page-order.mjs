@@ -17,6 +17,7 @@ export const GROUPS = {
     'guides/windows.md',
     'guides/keys.md',
     'guides/faults.md',
+    'guides/queues.md',
     'guides/isolation.md',
     'guides/testing.md',
     'guides/monitoring.md',

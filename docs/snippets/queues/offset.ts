@@ -1,0 +1,34 @@
+import { Pool } from 'pg';
+import { type WorkerOf, workerPool } from 'rearguard';
+import { lastValueFrom } from 'rxjs';
+import { save } from './save.js';
+
+const database = new Pool({ connectionString: process.env.BROKER_URL });
+await database.query('CREATE TABLE IF NOT EXISTS progress AS SELECT 0 AS last_id');
+
+async function* rowsAfter(last: number): AsyncGenerator<{ id: number; json: string }> {
+  for (;;) {
+    const { rows } = await database.query('SELECT id, json FROM texts WHERE id > $1 ORDER BY id LIMIT 100', [last]);
+    if (rows.length === 0) return;
+    yield* rows;
+    last = rows.at(-1).id;
+  }
+}
+
+const [{ last_id }] = (await database.query('SELECT last_id FROM progress')).rows;
+const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+const counts$ = workerPool({
+  scheduler: rowsAfter(last_id),
+  worker,
+  ordered: true,
+  payload: (row) => JSON.parse(row.json),
+  async onOutcome(outcome) {
+    if (outcome.status === 'cancelled') return;
+    if (outcome.status === 'done') await save(outcome.value);
+    else console.error(`row ${outcome.task.id} has failed`);
+    await database.query('UPDATE progress SET last_id = $1', [outcome.task.id]);
+  },
+});
+
+await lastValueFrom(counts$, { defaultValue: undefined });
+await database.end();

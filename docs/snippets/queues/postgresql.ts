@@ -1,0 +1,61 @@
+import { setTimeout } from 'node:timers/promises';
+import { Client, Pool } from 'pg';
+import Cursor from 'pg-cursor';
+import { drainOnSignals, PoolClosedError, type WorkerOf, workerPool } from 'rearguard';
+import { lastValueFrom } from 'rxjs';
+import { save } from './save.js';
+
+type Row = { id: number; json: string };
+
+const LEASE_MS = Number(process.env.LEASE_MS ?? 60_000);
+const FREE = `state = 'open' AND leased_until < now()`;
+const LEASE = `UPDATE texts SET leased_until = now() + $2 * interval '1 ms'
+  WHERE id IN (SELECT id FROM texts WHERE id = ANY($1) AND ${FREE} FOR UPDATE SKIP LOCKED) RETURNING id, json`;
+
+const lost = new AbortController();
+const fail = (error: Error) => lost.abort(error);
+
+const connectionString = process.env.BROKER_URL;
+const database = new Pool({ connectionString, max: 4 }).on('error', fail);
+const reader = new Client({ connectionString }).on('error', fail);
+await reader.connect();
+
+const giveBack = ({ id }: Row) => database.query(`UPDATE texts SET leased_until = '-infinity' WHERE id = $1`, [id]);
+
+async function* rows(_from: number, signal: AbortSignal) {
+  let page: Row[] = [];
+  try {
+    for (; ; await setTimeout(1_000, undefined, { signal })) {
+      const cursor = reader.query(new Cursor<Pick<Row, 'id'>>(`SELECT id FROM texts WHERE ${FREE} ORDER BY id`));
+      for (let seen = await cursor.read(100); seen.length > 0 && !signal.aborted; seen = await cursor.read(100)) {
+        // The cursor shows the table as it was. Another consumer may have taken these rows since.
+        page = (await database.query<Row>(LEASE, [seen.map(({ id }) => id), LEASE_MS])).rows;
+        while (page.length > 0) yield page.shift() as Row;
+      }
+    }
+  } finally {
+    await Promise.all(page.map(giveBack));
+  }
+}
+
+const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+const counts$ = workerPool({
+  scheduler: rows,
+  worker,
+  signal: lost.signal,
+  queueCapacity: 100,
+  resultCapacity: 100,
+  processConcurrency: 50,
+  payload: (row) => JSON.parse(row.json),
+  async onOutcome(outcome) {
+    if (outcome.status === 'cancelled') return void (await giveBack(outcome.task));
+    if (outcome.status === 'done') await save(outcome.value);
+    await database.query('UPDATE texts SET state = $2 WHERE id = $1', [outcome.task.id, outcome.status]);
+  },
+});
+
+drainOnSignals(counts$);
+await lastValueFrom(counts$, { defaultValue: undefined }).catch((error) => {
+  if (!(error instanceof PoolClosedError)) throw error;
+});
+await Promise.all([reader.end(), database.end()]);
