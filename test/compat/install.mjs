@@ -7,6 +7,7 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { findBrowser, withoutBrowser } from '../../scripts/browsers.mjs';
+import { findPostgreSql, findRabbitMq } from './brokers/installed.mjs';
 import { APPS, copyApp } from './frameworks/app-copies.mjs';
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -14,6 +15,7 @@ const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 /** What each project needs besides the packages of this folder: folders with packages, and what npm cannot install. */
 const NEEDS = {
   addons: { packages: ['addons'] },
+  brokers: { system: ['rabbitmq-server', 'redis-server', 'postgresql'] },
   browser: { system: ['chromium', 'firefox'] },
   consumers: { packages: ['consumers', 'runtimes'], system: ['linux', 'chromium'] },
   docs: {},
@@ -28,6 +30,8 @@ const SYSTEM = {
   chromium: () => !findBrowser('chromium') && withoutBrowser('chromium'),
   firefox: () => !findBrowser('firefox') && withoutBrowser('firefox'),
   'redis-server': () => withoutProgram('redis-server', 'Redis'),
+  'rabbitmq-server': () => !findRabbitMq() && withoutPackage('rabbitmq-server'),
+  postgresql: () => !findPostgreSql() && withoutPackage('postgresql'),
   parallel: () => withoutProgram('parallel', 'GNU parallel'),
   jq: () => withoutProgram('jq', 'jq'),
   linux: () =>
@@ -39,6 +43,9 @@ const SYSTEM = {
 const withoutProgram = (program, name) =>
   !spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout?.includes(name) &&
   `${name} is needed, but it is not on the PATH. Install it (Debian: apt-get install ${program}).`;
+
+const withoutPackage = (name) =>
+  `Debian's ${name} is needed: apt-get install ${name}. The tests start a server of their own, so its service may be off.`;
 
 const needed = (projects, kind) => [...new Set(projects.flatMap((name) => NEEDS[name][kind] ?? []))];
 

@@ -1,0 +1,16 @@
+// Where Debian puts the servers that are not on the PATH. Its `rabbitmq-server` there only starts the system's own.
+import { existsSync, readdirSync } from 'node:fs';
+
+const POSTGRESQL = '/usr/lib/postgresql';
+
+/** @returns {string | undefined} */
+export const findRabbitMq = () => ['/usr/lib/rabbitmq/bin/rabbitmq-server'].find(existsSync);
+
+/**
+ * The folder with `initdb` and `postgres`.
+ * @returns {string | undefined}
+ */
+export const findPostgreSql = () =>
+  (existsSync(POSTGRESQL) ? readdirSync(POSTGRESQL) : [])
+    .map((version) => `${POSTGRESQL}/${version}/bin`)
+    .findLast((folder) => existsSync(`${folder}/postgres`));

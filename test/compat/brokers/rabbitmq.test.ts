@@ -1,0 +1,4 @@
+import { rabbitMq } from './brokers.js';
+import { keepsThePromises } from './promises.js';
+
+keepsThePromises(rabbitMq);

@@ -1,0 +1,4 @@
+import { redis } from './brokers.js';
+import { keepsThePromises } from './promises.js';
+
+keepsThePromises(redis);

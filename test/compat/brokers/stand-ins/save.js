@@ -1,0 +1,22 @@
+// Replaces save.js of the guide. The test is the database: a result is saved only when the test has answered.
+import { connect } from 'node:net';
+import { createInterface } from 'node:readline';
+
+const socket = connect(process.env.STORE).unref();
+const waiting = new Map();
+let requests = 0;
+
+createInterface({ input: socket }).on('line', (request) => {
+  waiting.get(Number(request))();
+  waiting.delete(Number(request));
+  if (waiting.size === 0) socket.unref();
+});
+
+export const save = ({ id, words }) =>
+  new Promise((resolve) => {
+    waiting.set(++requests, resolve);
+    // One packet for all saves of this turn is cheaper.
+    socket.ref().cork();
+    process.nextTick(() => socket.uncork());
+    socket.write(`${requests} ${id} ${words}\n`);
+  });
