@@ -6,6 +6,7 @@ import type { LeaseId, WorkerId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import type { Loss, OpenLink } from '../link/link.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
+import type { Revoked } from '../wire/task-claims.js';
 import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../wire/worker-frames.js';
 import type { CrewSize } from './crew-size.js';
 import { forcedLoss } from './restart-policy.js';
@@ -173,7 +174,7 @@ export class Crew {
    * Like `Link.revokeUnstarted`. Leases that are returned here or in a later `returned` frame no longer count as tasks
    * of the worker.
    */
-  revokeUnstarted(id: WorkerId, count: number): LeaseId[] | undefined {
+  revokeUnstarted(id: WorkerId, count: number): Revoked | undefined {
     const worker = this.workers.get(id);
     const leases = worker ? worker.link.revokeUnstarted(count) : [];
     if (worker && leases) this.onRevoked(worker, leases);

@@ -5,6 +5,7 @@ import type { Loss } from '../link/link.js';
 import { encodeError } from '../wire/encode-error.js';
 import { estimateBytes } from '../wire/estimate-bytes.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
+import type { Revoked } from '../wire/task-claims.js';
 import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../wire/worker-frames.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer } from './decode-answer.js';
@@ -27,7 +28,7 @@ const NO_CHILDREN =
 
 export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, TaskSenderConfig {
   /** Takes back up to `count` unstarted tasks; see `Crew.revokeUnstarted`. */
-  revokeUnstarted(worker: WorkerId, count: number): LeaseId[] | undefined;
+  revokeUnstarted(worker: WorkerId, count: number): Revoked | undefined;
   /** Reports how many workers the current tasks could use. */
   setWantedWorkers(workers: number): void;
   /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
@@ -259,7 +260,7 @@ export class Dispatcher {
       case 'take-back': {
         const { worker, count } = command;
         const leases = this.config.revokeUnstarted(worker, count);
-        if (leases) this.apply({ type: 'taken-back', worker, leases, isUnnoticed: true });
+        if (leases) this.apply({ type: 'taken-back', worker, leases, isUnnoticed: true, isPart: leases.isPart });
         return;
       }
       case 'credit': {

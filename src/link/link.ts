@@ -1,7 +1,8 @@
-import type { LeaseId, WorkerId } from '../contract/task.js';
+import type { WorkerId } from '../contract/task.js';
 import type { TransferList } from '../contract/transfer-list.js';
 import type { LingeringThreads, WorkerLogs } from '../runtime/platform-types.js';
 import type { RunningLease } from '../wire/shared-lease-state.js';
+import type { Revoked } from '../wire/task-claims.js';
 import type { DownFrame, UpFrame } from '../wire/worker-frames.js';
 
 /** Why a worker was lost. */
@@ -54,7 +55,7 @@ export interface Link {
    * undefined if the worker has to be asked. In that case a `returned` frame follows, unless the worker is lost. In the
    * other case one follows when the worker finds them gone. It has the tasks that it was just about to begin, if any.
    */
-  revokeUnstarted(count: number): LeaseId[] | undefined;
+  revokeUnstarted(count: number): Revoked | undefined;
   /** Reports the answers that have waited in the worker since the call before. Absent where none can wait or be seen. */
   collect?: (() => void) | undefined;
   /** Returns the leases that the worker has begun and not ended, or undefined if they are unknown. */

@@ -38,7 +38,7 @@ function windowLink(open: OpenLink, id: number, events: LinkEvents, isOn: () => 
       link.send({ ...frame, values: [frame.values], timed: true });
       sizes.set(frame.first, frame.values.length);
     },
-    revokeUnstarted: (count) => link.revokeUnstarted(count)?.flatMap((lease) => (isOn() ? close(lease) : lease)),
+    revokeUnstarted: (count) => (isOn() ? link.revokeUnstarted(count)?.flatMap(close) : link.revokeUnstarted(count)),
     collect: link.collect && (() => link.collect?.()),
     running: () => link.running(),
     terminate: () => link.terminate(),

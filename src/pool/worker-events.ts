@@ -71,7 +71,8 @@ export class WorkerEvents implements CrewEvents {
       dispatcher.apply({ type: 'worker-ready', worker: id });
     } else if (frame.type === 'parts') dispatcher.parts(id, frame);
     else if (frame.type === 'progress') dispatcher.progress(id, frame);
-    else if (frame.type === 'returned') dispatcher.apply({ type: 'taken-back', worker: id, leases: frame.leases });
+    else if (frame.type === 'returned')
+      dispatcher.apply({ type: 'taken-back', worker: id, leases: frame.leases, isPart: frame.isPart });
     else if (frame.type === 'outcomes') {
       membership.workerAnswered(id, frame.values.length, frame.ranMs);
       dispatcher.answered(id, frame);

@@ -42,6 +42,9 @@ export class TaskClaims {
   }
 }
 
+/** Leases that were taken back. With `isPart`, earlier ones may follow in a `returned` frame. */
+export type Revoked = LeaseId[] & { readonly isPart?: true };
+
 /** Number of batches from which the link looks which of them the worker has passed. */
 const PRUNE_AT = 64;
 
@@ -63,8 +66,8 @@ export class RevocableTasks {
     if (this.waiting.push({ from: first, to: first + count }) >= this.pruneAt) this.prune(first);
   }
 
-  /** Takes back up to `count` tasks that were not begun, the last ones first. A few more may follow through `returned`. */
-  revoke(count: number): LeaseId[] {
+  /** Takes back up to `count` tasks that were not begun, the last ones first. */
+  revoke(count: number): Revoked {
     const { shared } = this;
     const to = this.waiting.at(-1)?.to;
     if (to === undefined || ((this.revocations - shared.load(REVOCATIONS_READ)) | 0) >= MAX_REVOCATIONS) return [];
@@ -84,8 +87,9 @@ export class RevocableTasks {
     this.revocations = (this.revocations + 1) | 0;
     shared.store(REVOCATIONS, this.revocations);
     const claimedSince = leaseOf(shared.load(CLAIMED), to);
+    if ((leases.at(-1) as LeaseId) >= claimedSince) return leases;
     while ((leases.at(-1) ?? to) < claimedSince && leases.length > 0) this.contested.add(leases.pop() as LeaseId);
-    return leases;
+    return Object.assign(leases, { isPart: true } as const);
   }
 
   /** The worker names all leases that it has found revoked. Returns a frame with those that `revoke` has not returned. */

@@ -117,8 +117,8 @@ export type UpFrame =
   | { readonly type: 'ready'; readonly offer?: SolverOffer }
   /** `setup` or `onBroadcast` failed. */
   | { readonly type: 'failed'; readonly error: EncodedError }
-  /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. */
-  | { readonly type: 'returned'; readonly leases: LeaseId[] }
+  /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. With `isPart`, more may follow. */
+  | { readonly type: 'returned'; readonly leases: LeaseId[]; readonly isPart?: true }
   | ProgressFrame
   | PartsFrame
   | OutcomesFrame

@@ -338,3 +338,14 @@ it('the connection of a controller is a member of its quorum from the stop until
     await settle('the pool is closed', [closed]);
     expect(latest(pool.quorum$)).toMatchObject({ allStopped: true, members: [{ kind: 'host' }] });
   }));
+
+it('one worker starts its tasks in their order, although those behind a slow one go back batch by batch', () =>
+  withFleet(
+    async (fleet) => {
+      fleet.host();
+      const tasks = chores(200, { ms: 0 }).map((chore, n) => (n % 13 === 12 ? { ...chore, ms: 2000 } : chore));
+      await resultsOf(fleet.run(tasks));
+      expect(fleet.executions.map(({ chore }) => chore.name)).toEqual(tasks.map(({ name }) => name));
+    },
+    { delay: 3 },
+  ));

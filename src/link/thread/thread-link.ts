@@ -23,7 +23,7 @@ import {
   tagOf,
 } from '../../wire/shared-lease-state.js';
 import { createSharedBuffer, type SharedMemory, ThreadMemory } from '../../wire/shared-memory.js';
-import { RevocableTasks } from '../../wire/task-claims.js';
+import { RevocableTasks, type Revoked } from '../../wire/task-claims.js';
 import { isPacked } from '../../wire/value-format.js';
 import { ValueWriter } from '../../wire/value-writer.js';
 import type { DownFrame, UpFrame } from '../../wire/worker-frames.js';
@@ -110,7 +110,7 @@ class ThreadLink implements Link {
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
   }
 
-  revokeUnstarted(count: number): LeaseId[] | undefined {
+  revokeUnstarted(count: number): Revoked | undefined {
     if (this.revocable) return this.revocable.revoke(count);
     this.handle.post({ type: 'return', count });
     return undefined;

@@ -68,6 +68,8 @@ export interface HostWorker {
   /** In the order of their leases. */
   readonly batches: Batch[];
   readonly slots: SmallSet<Slot>;
+  /** Slots whose controller waits until the worker says which tasks it gives back. */
+  readonly asking: Slot[];
   nextLease: LeaseId;
   lastAnswerAt: number;
   /** Its leases below this one were asked back, in case a task holds its thread. */
@@ -84,6 +86,7 @@ export const newHostWorker = (id: WorkerId, remainingTasks: number = Number.POSI
   id,
   batches: [],
   slots: new SmallSet(),
+  asking: [],
   nextLease: 0,
   lastAnswerAt: 0,
   reviewedBefore: 0,

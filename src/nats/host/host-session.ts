@@ -235,8 +235,7 @@ export class HostSession implements Tenant {
     if (message.type === 'batch') this.accept(slot, message);
     else if (message.type === 'abort') relay.abort(slot, message.leases, message.reason, message.graceMs);
     else if (message.type === 'credit') relay.credit(slot, message.lease, message.until);
-    else if (!relay.revoke(slot, message.count))
-      this.send({ type: 'frame', slot: slot.id, frame: { type: 'returned', leases: [] }, about: undefined });
+    else relay.answerReturn(slot, message.count);
   }
 
   private cannotRead(error: unknown): void {

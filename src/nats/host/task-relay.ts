@@ -87,8 +87,10 @@ export class TaskRelay {
     worker.isBlocked = false;
     this.reviewLater(worker.lastAnswerAt);
     if (frame.type === 'outcomes') this.answered(worker, frame);
-    else if (frame.type === 'returned') this.returned(worker, frame.leases);
-    else if (frame.type === 'progress') sendProgress(worker, frame);
+    else if (frame.type === 'returned') {
+      this.returned(worker, frame.leases);
+      for (const slot of worker.asking.splice(0)) endReturn(slot);
+    } else if (frame.type === 'progress') sendProgress(worker, frame);
     else if (frame.type === 'parts') for (const run of frame.runs) this.emitted(worker, run);
   }
 
@@ -114,8 +116,18 @@ export class TaskRelay {
     }
   }
 
-  /** Gives back about `count` tasks that were not begun, the last ones first. Returns whether it has given any yet. */
-  revoke(slot: Slot, count: number): boolean {
+  /** Gives tasks back batch by batch, and says so if they are fewer than asked for. Until then, none may overtake them. */
+  answerReturn(slot: Slot, count: number): void {
+    const missing = this.revoke(slot, count);
+    if (missing === undefined) slot.worker?.asking.push(slot);
+    else if (missing > 0) endReturn(slot);
+  }
+
+  /**
+   * Gives back about `count` tasks that were not begun, the last ones first. Returns how many are missing; undefined if
+   * the worker has yet to answer.
+   */
+  revoke(slot: Slot, count: number): number | undefined {
     let left = count;
     for (let last = slot.queued.at(-1); last && left > 0; last = slot.queued.at(-1)) {
       // No more than is asked for: a whole batch could go back and forth without ever beginning.
@@ -124,9 +136,11 @@ export class TaskRelay {
       this.giveBack({ batch: last, position: last.open - part, at: 0, count: part });
     }
     const { worker } = slot;
-    if (left <= 0 || worker?.batches.at(-1)?.slot !== slot) return left < count;
-    const leases = this.config.crew.revokeUnstarted(worker.id, left) ?? [];
-    return this.returned(worker, leases).some(({ batch }) => batch.slot === slot) || left < count;
+    if (left <= 0 || worker?.batches.at(-1)?.slot !== slot) return left;
+    const leases = this.config.crew.revokeUnstarted(worker.id, left);
+    if (!leases) return undefined;
+    for (const span of this.returned(worker, leases)) if (span.batch.slot === slot) left -= span.count;
+    return leases.isPart ? undefined : left;
   }
 
   /** Ends the turns that are too long: all tasks but the one that runs go back. A window is one task to its worker. */
@@ -257,7 +271,11 @@ export class TaskRelay {
   private giveBack(span: Span): void {
     const { batch, position, count } = span;
     const leases = Array.from({ length: count }, (_, at) => batch.message.frame.first + position + at);
-    sendFrame(batch, { type: 'returned', leases }, batch.message.isOnce ? aboutOf(batch, position, count) : undefined);
+    sendFrame(
+      batch,
+      { type: 'returned', leases, isPart: true },
+      batch.message.isOnce ? aboutOf(batch, position, count) : undefined,
+    );
     this.settle(span);
   }
 
@@ -325,3 +343,8 @@ export class TaskRelay {
 }
 
 const wholeOf = (batch: Batch): Span => ({ batch, position: 0, at: 0, count: batch.open });
+
+function endReturn({ id, tenant, state }: Slot): void {
+  if (state === 'open')
+    tenant.send({ type: 'frame', slot: id, frame: { type: 'returned', leases: [] }, about: undefined });
+}

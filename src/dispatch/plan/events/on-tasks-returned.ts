@@ -8,7 +8,7 @@ import { settleCharge } from '../rules/fairness.js';
 /** Puts tasks that a worker had not started back at the head of the queue. This does not count as an attempt. */
 export function onTasksReturned(
   state: PlanState,
-  { worker: id, leases, waitMs, isUnnoticed }: PlanEvent & { type: 'taken-back' },
+  { worker: id, leases, waitMs, isUnnoticed, isPart }: PlanEvent & { type: 'taken-back' },
   commands: Command[],
 ): void {
   const worker = state.workers.get(id);
@@ -16,7 +16,9 @@ export function onTasksReturned(
   markWorkerChanged(state, worker);
   // If fewer tasks came back than requested, no more can be taken back until the worker gets new ones.
   if (leases.length >= worker.pendingRevocations) worker.notRevocableBefore = worker.firstOpenLease;
-  worker.pendingRevocations = 0;
+  // An only worker gets nothing new until the rest is back, or that would overtake it.
+  const awaitsRest = isPart && state.workers.size === 1;
+  worker.pendingRevocations = awaitsRest ? Math.max(0, worker.pendingRevocations - leases.length) : 0;
   refundTasks(worker, leases.length);
   worker.busyUntil -= leases.length * worker.lastTaskMs;
   for (const [at, task] of settleLeases(worker, leases, leases.length).entries()) {

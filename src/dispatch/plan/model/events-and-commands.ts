@@ -118,6 +118,8 @@ export type PlanEvent =
       readonly leases: LeaseId[];
       /** They were taken through shared memory, and the worker has not noticed yet. */
       readonly isUnnoticed?: true;
+      /** More of those that were asked back may follow. */
+      readonly isPart?: true | undefined;
       /** How long each must still wait for a retry that an earlier controller has planned. */
       readonly waitMs?: readonly number[] | undefined;
     }
