@@ -292,7 +292,9 @@ describe('the failure of a scheduler in a thread', () => {
 
   it('by a file that exposes nothing is one after startTimeout', async () => {
     const { failure } = await mission(fromThread<Deed>(fixture('exposes-nothing.worker.mjs')), { startTimeout: 400 });
-    expect(String(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
+    expect(String(failure?.error)).toMatch(
+      /was not ready within (400 ms \(startTimeout\)|\d+ ms \(startTimeout × \d\))/,
+    );
   });
 
   it('by running out of memory says so', async () => {

@@ -173,6 +173,7 @@ function watch({ must, resultCapacity }: Around, tasks: Map<string, Task>, event
     tasks.set(name, task);
   };
   const watched: SinkEvents = {
+    waiting: (count) => events.waiting(count),
     fatal: (error) => events.fatal(error),
     failed: (error) => events.failed(error),
     drained: () => events.drained(),
