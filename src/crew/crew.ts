@@ -5,6 +5,7 @@ import type { SolverOffer } from '../base/contract/solver.js';
 import type { LeaseId, WorkerId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { Revoked } from '../base/wire/task-claims.js';
 import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/wire/worker-frames.js';
 import type { CrewSize } from './crew-size.js';
 import type { Loss, OpenLink } from './link/link.js';
@@ -173,7 +174,7 @@ export class Crew {
    * Like `Link.revokeUnstarted`. Leases that are returned here or in a later `returned` frame no longer count as tasks
    * of the worker.
    */
-  revokeUnstarted(id: WorkerId, count: number): LeaseId[] | undefined {
+  revokeUnstarted(id: WorkerId, count: number): Revoked | undefined {
     const worker = this.workers.get(id);
     const leases = worker ? worker.link.revokeUnstarted(count) : [];
     if (worker && leases) this.onRevoked(worker, leases);

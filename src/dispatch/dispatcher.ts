@@ -4,6 +4,7 @@ import { OptionError } from '../base/errors/error-classes.js';
 import { estimateBytes } from '../base/serialization/estimate-bytes.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { Revoked } from '../base/wire/task-claims.js';
 import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
 import type { Loss } from '../crew/link/link.js';
 import { DeadlineTimer } from './deadline-timer.js';
@@ -27,7 +28,7 @@ const NO_CHILDREN =
 
 export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, TaskSenderConfig {
   /** Takes back up to `count` unstarted tasks; see `Crew.revokeUnstarted`. */
-  revokeUnstarted(worker: WorkerId, count: number): LeaseId[] | undefined;
+  revokeUnstarted(worker: WorkerId, count: number): Revoked | undefined;
   /** Reports how many workers the current tasks could use. */
   setWantedWorkers(workers: number): void;
   /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
@@ -259,7 +260,7 @@ export class Dispatcher {
       case 'take-back': {
         const { worker, count } = command;
         const leases = this.config.revokeUnstarted(worker, count);
-        if (leases) this.apply({ type: 'taken-back', worker, leases, isUnnoticed: true });
+        if (leases) this.apply({ type: 'taken-back', worker, leases, isUnnoticed: true, isPart: leases.isPart });
         return;
       }
       case 'credit': {

@@ -3,6 +3,7 @@ import {
   CLAIMED,
   createSharedBuffer,
   MAX_REVOCATIONS,
+  REVOCATIONS,
   type SharedMemory,
   ThreadMemory,
 } from '../../../src/base/wire/shared-memory.js';
@@ -121,3 +122,19 @@ test.each([
     expect(ends).toBeGreaterThan(0);
   },
 );
+
+test('a revocation that the worker meets at once says that more may follow', () => {
+  const shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
+  const worker = new TaskClaims(shared);
+  const link = new RevocableTasks({
+    load: (cell) => shared.load(cell),
+    store(cell, value) {
+      shared.store(cell, value);
+      if (cell === REVOCATIONS) worker.claim(1);
+    },
+  } as SharedMemory);
+  link.add(0, 4);
+  const revoked = link.revoke(3);
+  expect([[...revoked], revoked.isPart]).toEqual([[3, 2], true]);
+  expect(link.returned([1, 2, 3]).leases).toEqual([1]);
+});

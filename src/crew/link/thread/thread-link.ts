@@ -18,7 +18,7 @@ import {
   tagOf,
 } from '../../../base/wire/shared-lease-state.js';
 import { createSharedBuffer, type SharedMemory, ThreadMemory } from '../../../base/wire/shared-memory.js';
-import { RevocableTasks } from '../../../base/wire/task-claims.js';
+import { RevocableTasks, type Revoked } from '../../../base/wire/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
 import type {
   LingeringThreads,
@@ -110,7 +110,7 @@ class ThreadLink implements Link {
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
   }
 
-  revokeUnstarted(count: number): LeaseId[] | undefined {
+  revokeUnstarted(count: number): Revoked | undefined {
     if (this.revocable) return this.revocable.revoke(count);
     this.handle.post({ type: 'return', count });
     return undefined;
