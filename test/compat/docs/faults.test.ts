@@ -8,7 +8,7 @@ const rows = section
   .split('\n')
   .filter((line) => /^\| (?!fault \|)/.test(line))
   .map((line) => {
-    const [fault = '', , , tests = ''] = line.slice(2, -2).split(' | ');
+    const [fault = '', , tests = ''] = line.slice(2, -2).split(' | ');
     return { fault, tests: [...tests.matchAll(/\]\(([^)]+)\)/g)].map(([, to]) => posix.join('docs', to as string)) };
   });
 
