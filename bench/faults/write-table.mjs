@@ -1,9 +1,9 @@
-// Writes what became of the faulty task, and of the others, into the pages that show it.
+// Writes what became of the faulty task, and of the others, into the page that shows it.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { FAULTS } from './deeds.mjs';
 import { BYSTANDERS } from './limits.mjs';
 
-const PAGES = ['comparison', 'reliability'].map((name) => new URL(`../../docs/${name}.md`, import.meta.url));
+const PAGE = new URL('../../docs/comparison.md', import.meta.url);
 const TABLE = /^\| \| process\.exit \|.*\n(?:\|.*\n)+/m;
 
 /** @param {{ label: string, cells: Awaited<ReturnType<import('./measure-cell.mjs').measureCell>>[] }[]} rows */
@@ -14,11 +14,10 @@ export function writeTable(rows) {
     ...rows.map(({ label, cells }) => [label, ...cells.map(endOf), othersOf(cells)]),
   ];
   const table = lines.map((cells) => `| ${cells.join(' | ')} |\n`.replace(/^\| {2}/, '| ')).join('');
-  for (const page of PAGES)
-    writeFileSync(
-      page,
-      readFileSync(page, 'utf8').replace(TABLE, () => table),
-    );
+  writeFileSync(
+    PAGE,
+    readFileSync(PAGE, 'utf8').replace(TABLE, () => table),
+  );
 }
 
 const cellCount = Object.keys(FAULTS).length + 1;

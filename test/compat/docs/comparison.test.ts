@@ -4,19 +4,6 @@ import { speedBlock, withSpeed } from '../../../scripts/speed-table.mjs';
 import { read } from './pages.js';
 
 const PAGE = 'docs/comparison.md';
-const tables = [...read(PAGE).matchAll(/^<!-- as in (\S+) -->\n((?:\|.*\n)+)/gm)].map(([, from, table]) => ({
-  from: from as string,
-  title: (table as string).split('\n')[0] as string,
-  table: table as string,
-}));
-
-it('compares what a command has printed', () => {
-  expect(tables).toHaveLength(1);
-});
-
-it.each(tables)('shows "$title" as $from does', ({ from, table }) => {
-  expect(read(from)).toContain(table);
-});
 
 it('has every feature, and the versions of bench/package.json: `npm run bench -- features`', () => {
   const page = read(PAGE);
