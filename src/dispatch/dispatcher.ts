@@ -175,7 +175,7 @@ export class Dispatcher {
     }
     const known = this.current.feeds.get(feed);
     // A source that meets a large task delivers at once, so the last task counts.
-    const taskBytes = known?.byteLimit ? estimateBytes(values.at(-1)) : 0;
+    const taskBytes = known?.byteLimit ? (ports?.sizeOf ?? estimateBytes)(values.at(-1)) : 0;
     // The credits of the source were meant for smaller tasks.
     const hasGrown = known && taskBytes > known.taskBytes && isLimitedByBytes(known, taskBytes);
     const revoked = hasGrown ? ports?.source.revokeCredits?.() : undefined;

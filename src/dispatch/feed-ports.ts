@@ -20,6 +20,8 @@ export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over' | 'drop' | '
   retryAfter(task: Task, thrown: unknown): number | undefined;
   /** The option `payload`. May throw: the task then fails. */
   readonly payload?: ((value: unknown) => unknown) | undefined;
+  /** See `Stage.sizeOf`. */
+  readonly sizeOf?: ((value: unknown) => number) | undefined;
   /** Receives what a running task reports. May throw: the feed then fails. */
   progress?(task: Task, value: unknown): void;
   /** Every task has its outcome, and no more can come. */

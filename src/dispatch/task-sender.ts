@@ -65,7 +65,7 @@ export class TaskSender {
       // A task that moves something travels alone.
       config.send(worker, frame, (tasks[0] as Task).moved);
     } catch (error) {
-      if (tasks.length === 1) this.refuse(worker, frame, tasks[0] as Task, error);
+      if (tasks.length === 1) this.refuse(worker, frame, tasks[0] as Task, error, !!ports?.payload);
       else if (ledger.state.windows) ledger.apply({ type: 'window-failed', worker, first });
       // One of the tasks cannot be cloned. Send each one alone, so that only that task fails.
       else for (const [i, task] of tasks.entries()) this.send({ ...command, first: first + i, tasks: [task] }, ports);
@@ -83,12 +83,13 @@ export class TaskSender {
   }
 
   /** Fails a task that cannot be sent, but not before the tasks that it would have waited for. */
-  private refuse(worker: WorkerId, frame: TasksFrame, task: Task, thrown: unknown): void {
+  private refuse(worker: WorkerId, frame: TasksFrame, task: Task, thrown: unknown, hasPayload: boolean): void {
     const { state } = this.ledger;
     const cause = cloneError('task', frame.values[0], thrown);
     const { openLeases = [], firstOpenLease = 0 } = state.workers.get(worker) ?? {};
     const ahead = openLeases.slice(0, frame.first - firstOpenLease).filter(Boolean).length;
-    if (ahead >= state.concurrency && !state.windows) {
+    // A queue may deliver a bad message again at once. The way through the worker lets the event loop turn.
+    if ((ahead >= state.concurrency || hasPayload) && !state.windows) {
       this.refused.add(task);
       return this.config.send(worker, { ...frame, values: [undefined], refusal: encodeError(cause) }, undefined);
     }

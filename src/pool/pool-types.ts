@@ -32,6 +32,8 @@ export interface FeedRequest {
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
   /** The option `payload`. May throw. */
   readonly payload?: ((value: unknown) => unknown) | undefined;
+  /** See `Stage.sizeOf`. */
+  readonly sizeOf?: ((value: unknown) => number) | undefined;
   /** See `FeedConfig.adopt`. */
   readonly adopt?: ((task: Task) => void) | undefined;
   /** Where later stages pause the results. Absent if they are not emitted by an Observable. */

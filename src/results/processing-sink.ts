@@ -101,7 +101,8 @@ export function processingSink(
   const push = (each: Delivery): void => {
     each.cancelled ??= closed;
     if (hook) inContext(() => hook.expect(each));
-    (each.kind === 'failure' ? letters : calls).push(each);
+    const followsParts = hook && each.task.several;
+    (each.kind === 'failure' && !followsParts ? letters : calls).push(each);
   };
   const pushEnd = (each: Delivery): void => {
     events.waiting(1);

@@ -10,7 +10,7 @@ type Stop = 'no credit' | 'larger task' | 'turn over' | 'finished' | 'threw' | '
 
 /** A synchronous iterator as a source. */
 export class IteratorSource<T> implements Source {
-  readonly dropped = 0;
+  dropped = 0;
   private readonly iterator: Iterator<T>;
   /**
    * Read once, as `for … of` does. Reading it for each value would be slow, because the iterators of each generator
@@ -147,7 +147,10 @@ export class IteratorSource<T> implements Source {
       const step = next.call(iterator);
       if (this.phase !== 'open') {
         // The iterator's own next() closed this source.
-        if (!step.done) this.release();
+        if (step.done) return 'closed';
+        this.dropped++;
+        this.stage?.drop?.([step.value]);
+        this.release();
         return 'closed';
       }
       if (step.done) return 'finished';

@@ -188,7 +188,7 @@ export class OverflowBuffer<T> {
       this.drop([this.waiting.take()]);
       if (this.closed) return false;
     }
-    this.bytes += estimateBytes(value) + VALUE_BYTES;
+    this.bytes += (this.pusher.stage?.sizeOf ?? estimateBytes)(value) + VALUE_BYTES;
     return true;
   }
 

@@ -1,6 +1,8 @@
 import type { Observer } from 'rxjs';
+import { warn } from '#platform';
 import { ArrayQueue } from '../base/collections/array-queue.js';
 import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../base/contract/source.js';
+import { describeThrown } from '../base/errors/describe-thrown.js';
 import type { Outlet } from '../base/interop/pause.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { eventLoop, eventLoopOf } from '../platform/event-loop.js';
@@ -19,6 +21,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
   readonly outlet: Outlet;
   private readonly observer: Observer<T>;
   private readonly inContext: InContext;
+  private readonly onDropped: ((value: T) => void) | undefined;
   private readonly loop = eventLoopOf(rxjsClock);
   private readonly slice = new TimeSlice(this.loop);
   private readonly values = new ArrayQueue<T>();
@@ -30,7 +33,8 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
   private isRunning = false;
   private cancelYield: (() => void) | undefined;
 
-  constructor(outlet: Outlet, observer: Observer<T>, inContext: InContext) {
+  constructor(outlet: Outlet, observer: Observer<T>, inContext: InContext, onDropped?: (value: T) => void) {
+    this.onDropped = onDropped;
     this.inContext = inContext;
     this.outlet = outlet;
     this.observer = observer;
@@ -47,6 +51,14 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
 
   cancel(reason: unknown): void {
     this.observer.error(reason);
+  }
+
+  drop(values: readonly unknown[]): void {
+    try {
+      for (const value of values) this.onDropped?.(value as T);
+    } catch (error) {
+      warn(`onDropped threw ${describeThrown(error)}`);
+    }
   }
 
   /** Opens the source. Nothing is requested or emitted before `start`, which may come first, but an error is passed on. */
@@ -66,7 +78,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
 
   close(): void {
     this.phase = 'closed';
-    this.values.clear();
+    this.drop(this.values.takeUpTo(Infinity));
     this.cancelYield?.();
     this.source?.close();
     if (!this.ending) this.stopper?.abort();
@@ -95,7 +107,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
   }
 
   next(values: T[]): void {
-    if (this.phase === 'closed') return;
+    if (this.phase === 'closed') return this.drop(values);
     for (const value of values) this.values.push(value);
     this.credits -= values.length;
     this.run();

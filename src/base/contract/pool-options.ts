@@ -356,13 +356,14 @@ export interface SolveOptions<T, R, P = R> {
    * **Cancellation** However the stream ends, even by unsubscribing, the tasks that are left are reported as `cancelled`,
    * also those whose result was not processed. Those that never entered the queue have the `index` -1, and wait for no
    * other call. A cancelled stream waits for these calls at most `stopTimeout`, and then makes the remaining ones at once.
+   * Values that still wait inside a stream or an earlier stage of a pipe were not taken: see the guide on schedulers.
    */
   onOutcome?(outcome: Outcome<T, R>): unknown;
   /**
    * Returns the part of a task that travels to the worker, such as `(message) => message.data`. The task itself stays on
    * this thread with its methods, and all other options get it. Only `window.by` gets the payload.
    *
-   * It may be called more than once for a task, so it must not change anything. If it throws, that task fails without a
+   * It may be called more than once for a task, so it must not change anything, and it cannot be async. If it throws, that task fails without a
    * retry. A solver that enqueues child tasks errors the stream. Cannot be combined with `journal`. Default: the whole task
    * travels.
    */

@@ -91,6 +91,8 @@ export interface Stage {
   readonly awaitsTurn?: boolean;
   /** Values that an earlier stage emits together should be delivered together. */
   readonly takesBatches?: boolean;
+  /** Estimates the bytes of a value, if only a part of it counts. Never throws. */
+  readonly sizeOf?: ((value: unknown) => number) | undefined;
   /** Ends the stage at once with an error. */
   cancel(reason: unknown): void;
   /** Aborted when the stage stops reading before the end of its source. */

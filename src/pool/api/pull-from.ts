@@ -3,16 +3,22 @@ import { captureContext } from '#platform';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { Overflow } from '../../base/contract/source.js';
 import { Outlet } from '../../base/interop/pause.js';
-import { checkAll } from '../../platform/option-rules.js';
+import { callable, checkAll, or } from '../../platform/option-rules.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
 import { overflowRule } from '../options/solve-option-rules.js';
-import { sourceFor } from '../streams/feed-request.js';
+import { SOURCE, sourceFor } from '../streams/feed-request.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 
 /** Options of `pullFrom`. */
-export interface PullFromOptions {
+export interface PullFromOptions<T = unknown> {
   /** What to do with an Observable that cannot be paused, once it is too far ahead. Default: an error at 256 MiB. */
   readonly overflow?: Overflow | undefined;
+  /**
+   * Receives each value that was taken from the source and is never emitted, such as that of a read which is under way at
+   * the end. What it throws becomes a warning. Default: such values are dropped, unless a pool follows at once: that
+   * finishes or reports them as its own.
+   */
+  onDropped?(value: T): void;
 }
 
 /**
@@ -36,16 +42,21 @@ export interface PullFromOptions {
  * @example
  * {@includeCode ../../../docs/snippets/guides/whole-pipe.ts}
  */
-export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions): PausableObservable<T> {
-  const open = sourceFor(scheduler, checkAll(options, { overflow: overflowRule }).overflow);
-  return new PausableObservable((subscriber) => {
+export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<NoInfer<T>>): PausableObservable<T> {
+  const { overflow, onDropped } = checkAll(options, {
+    overflow: overflowRule,
+    onDropped: or(callable<(value: T) => void>()),
+  });
+  const open = sourceFor(scheduler, overflow);
+  const values$ = new PausableObservable<T>((subscriber) => {
     const inContext = captureContext();
     const outlet = new Outlet();
-    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext);
+    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, onDropped);
     subscriber.add(() => emitter.close());
     subscriber.add(outlet.connect(subscriber));
     outlet.onResume = () => emitter.run();
     emitter.open(open);
     asapScheduler.schedule(() => emitter.start());
   });
+  return onDropped ? values$ : Object.defineProperty(values$, SOURCE, { value: open });
 }

@@ -97,11 +97,13 @@ export function workerPool<T, R, P = R>(options: WorkerPoolOptions<T, R, P>): Wo
 /**
  * As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. All types are inferred.
  *
- * @typeParam _Inferred - nothing: it reserves this signature for calls without written types.
+ * @typeParam K - the names of the options. Without `payload`, this signature stays out of the compiler's messages.
  */
-export function workerPool<_Inferred extends never, M, T, R, P = R>(
-  options: PoolOptions<T> &
+export function workerPool<K extends string, M, T, R, P = R>(
+  options: Record<K, unknown> &
+    PoolOptions<T> &
     PayloadOptions<M, NoInfer<T>, R, P> & { readonly scheduler: Scheduler<M>; readonly worker: WorkerInput<T, R> },
+  ...only: 'payload' extends K ? [] : [payload: never]
 ): WorkerPool<NoInfer<P>>;
 /**
  * Solves the tasks of a scheduler, with the types of task and result taken from the worker file. Otherwise it works like

@@ -100,10 +100,14 @@ export const label: Rule<string> = need('a label, such as "gpu"', (given) => typ
  * @throws OptionError: `ordered` with `priority`. Tasks with a high priority would finish first, then wait for all
  * earlier tasks and fill `resultCapacity`.
  */
-export function checkCombination<O extends Pick<CheckedSolveOptions<unknown, unknown>, 'ordered' | 'priority'>>(
-  options: O,
-): O {
+export function checkCombination<
+  O extends Pick<CheckedSolveOptions<unknown, unknown>, 'ordered' | 'priority' | 'onOutcome' | 'overflow'>,
+>(options: O): O {
   checkRouting(options);
+  const { strategy } = options.overflow;
+  // An offset would be committed behind a message that was dropped.
+  if (options.ordered && options.onOutcome && strategy.startsWith('drop'))
+    throw refusal('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
   if (!options.ordered || !options.priority) return options;
   const message =
     'ordered must be left out where there is a priority: results come in the order of the tasks, or by rank';

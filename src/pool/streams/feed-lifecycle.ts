@@ -107,6 +107,10 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     return this.request.outlet ?? this.request.reader?.outlet;
   }
 
+  get sizeOf(): Stage['sizeOf'] {
+    return this.request.sizeOf;
+  }
+
   get takesBatches(): boolean {
     return true;
   }
@@ -241,6 +245,14 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
       if (this.request.isMission && !isKnown) this.reportEnding();
       this.finishIfGone();
     });
+  }
+
+  /** Runs an option for tasks that are about to be queued. @throws the reason, if it cancels the stream, which then refuses them */
+  whileOpen<V>(work: () => V): V {
+    const wasOpen = !this.cancelReason;
+    const value = work();
+    if (wasOpen && this.cancelReason) throw (this.cancelReason as NonNullable<Ending>).error;
+    return value;
   }
 
   refuse(values: readonly unknown[], error: unknown): void {

@@ -1,10 +1,13 @@
 import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource } from '../../base/contract/source.js';
+import { isThenable } from '../../base/interop/is-thenable.js';
+import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import { schedulerThread } from '../../crew/link/thread/scheduler-thread.js';
 import { markTasks } from '../../dispatch/queue/key-and-priority.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
+import { refusal } from '../../platform/option-rules.js';
 import { makeSink, type ResultConsumer } from '../../results/make-sink.js';
 import type { InContext } from '../../results/result-sink.js';
 import type { StartScheduler } from '../../scheduler/adapters/from-thread.js';
@@ -21,6 +24,9 @@ const startScheduler: StartScheduler = (thread, data, patience, events) =>
   thread.kind === 'inline'
     ? inlineScheduler({ ...patience, tasks: thread.tasks, data, clock: rxjsClock }, events)
     : schedulerThread({ ...patience, source: thread, data, clock: fairClock }, events);
+
+/** On what `pullFrom` returns: its source. A pool right behind it reads that itself, so that a drain loses nothing. */
+export const SOURCE: unique symbol = Symbol('source');
 
 /** Where the results of a stream go, and in which form. */
 export type Destination = ResultConsumer & {
@@ -50,7 +56,10 @@ export function sourceFor<T>(
   scheduler: Scheduler<T>,
   overflow: CheckedSolveOptions<T, unknown>['overflow'],
 ): OpenSource<T> {
-  return sourceOf<T>(scheduler, overflow, startScheduler).open;
+  return (
+    (scheduler as { [SOURCE]?: OpenSource<T> } | undefined)?.[SOURCE] ??
+    sourceOf<T>(scheduler, overflow, startScheduler).open
+  );
 }
 
 /** Like `streamOf`, for a source instead of a scheduler. */
@@ -80,7 +89,7 @@ export function streamFrom<T, R>(
       solver: options.solver,
       queue,
       marks: marks && ((values) => callInContext(inContext, () => marks(values as T[]))),
-      payload: payload && ((value) => callInContext(inContext, () => payload(value as T))),
+      ...(payload && payloadRules((value) => callInContext(inContext, () => payload(value as T)))),
       outlet: consumer.wanted === 'pulled values' ? undefined : consumer.consumer.outlet,
       reader: consumer.wanted === 'pulled values' ? consumer.consumer : undefined,
       resultCapacity,
@@ -109,6 +118,24 @@ export function streamFrom<T, R>(
       ended,
     };
   };
+}
+
+function payloadRules(given: (value: unknown) => unknown): Pick<FeedRequest, 'payload' | 'sizeOf'> {
+  const payload = (value: unknown): unknown => {
+    const part = given(value);
+    if (!isThenable(part)) return part;
+    part.then(undefined, () => undefined);
+    throw refusal('payload', given, 'a function that returns no promise: await in the scheduler or in the solver');
+  };
+  // A message may refer to its connection, with all that this holds.
+  const sizeOf = (value: unknown): number => {
+    try {
+      return estimateBytes(payload(value));
+    } catch {
+      return 0;
+    }
+  };
+  return { payload, sizeOf };
 }
 
 export function callInContext<A>(inContext: InContext, read: () => A): A {

@@ -11,6 +11,7 @@ interface Listener {
   noteGivenUp(tasks: readonly Task[]): void;
   noteCounts(counts: StreamCounts): void;
   failed(error: unknown): void;
+  whileOpen<V>(work: () => V): V;
   refuse(values: readonly unknown[], reason: unknown): void;
 }
 
@@ -28,7 +29,8 @@ export class OutcomeRelay implements FeedPorts {
 
   constructor(feed: Listener, source: Source, request: FeedRequest, sink: ResultSink) {
     this.source = source;
-    this.marks = request.marks;
+    const { marks } = request;
+    this.marks = marks && ((values) => feed.whileOpen(() => marks(values)));
     this.timed = sink.timed;
     this.request = request;
     this.sink = sink;
@@ -41,6 +43,10 @@ export class OutcomeRelay implements FeedPorts {
 
   get payload(): FeedRequest['payload'] {
     return this.request.payload;
+  }
+
+  get sizeOf(): FeedRequest['sizeOf'] {
+    return this.request.sizeOf;
   }
 
   retryAfter(task: Task, thrown: unknown): number | undefined {

@@ -1,12 +1,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { OptionError, type Outcome, openPool, workerPool } from 'rearguard';
+import { OptionError, type Outcome, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { natsPool } from 'rearguard/nats';
 import { inlineNats, inlineWorker } from 'rearguard/testing';
 import { exposeBatchSolver, type TaskContext } from 'rearguard/worker';
-import { concat, from, lastValueFrom, NEVER, Observable, range, toArray } from 'rxjs';
+import { concat, from, lastValueFrom, map, NEVER, Observable, range, Subject, toArray } from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { latest } from '../../support/mission.js';
@@ -77,6 +77,34 @@ describe('payload', () => {
     expect(deadLetters.next).toHaveBeenCalledOnce();
   });
 
+  it('is what counts against the limits of bytes', async () => {
+    const connection = { buffer: new Uint8Array(2 ** 20) };
+    const scheduler = from(upTo(500).map((data) => ({ data, connection })));
+    const run = collect(workerPool({ scheduler, worker: echo, queueCapacity: 1, payload: ({ data }) => data }));
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([500, 'complete']);
+  });
+
+  it('fails its task if it is async, and leaves no rejection behind', async () => {
+    const run = collect(workerPool({ scheduler: [1], worker: echo, payload: () => Promise.reject(NO) }));
+    await settle();
+    expect(String(run.ending)).toContain('payload must be a function that returns no promise');
+  });
+
+  it('that throws lets the caller go on, although the message comes again at once', async () => {
+    const messages$ = new Subject<string>();
+    let left = 100;
+    const onOutcome = () => (--left > 0 ? messages$.next('?') : messages$.complete());
+    const run = collect(
+      workerPool({ scheduler: messages$, worker: echo, payload: (text) => JSON.parse(text), onOutcome }),
+    );
+    await settle();
+    messages$.next('?');
+    expect(left).toBe(100);
+    await settle();
+    expect(run.ending).toBe('complete');
+  });
+
   it('refuses child tasks, and gives their parent back', async () => {
     const onOutcome = vi.fn();
     const worker = inlineWorker((n: number, { enqueue }: TaskContext<number>) => void enqueue(n + 1));
@@ -95,12 +123,25 @@ describe('onOutcome', () => {
       size: 'max',
     }),
     ordered: fc.boolean(),
-    isPushed: fc.boolean(),
+    way: fc.constantFrom('iterator', 'pushed', 'pullFrom'),
     saves: fc.boolean(),
     processConcurrency: fc.integer({ min: 1, max: 3 }),
     resultCapacity: fc.integer({ min: 1, max: 8 }),
     delays: fc.array(fc.nat(20), { minLength: 1 }),
-    end: fc.constantFrom('none', 'drain', 'cancel', 'terminate', 'abort', 'leave', 'key', 'save', 'hook', 'stuck'),
+    end: fc.constantFrom(
+      'none',
+      'drain',
+      'cancel',
+      'terminate',
+      'abort',
+      'leave',
+      'key',
+      'abort in key',
+      'abort in next',
+      'save',
+      'hook',
+      'stuck',
+    ),
     at: fc.nat(150),
   });
 
@@ -108,7 +149,7 @@ describe('onOutcome', () => {
     'hears of each task once, and never says done before it is saved, however the stream ends',
     async () => {
       await fc.assert(
-        fc.asyncProperty(script, async ({ tasks, isPushed, saves, delays, end, at, ...options }) => {
+        fc.asyncProperty(script, async ({ tasks, way, saves, delays, end, at, ...options }) => {
           const specs = tasks.map((task, n) => ({ ...task, n, results: saves ? task.results : 1 }));
           const [taken, told, saved] = [[] as number[], [] as Outcome<{ n: number }, number>[], [] as number[]];
           const problems: string[] = [];
@@ -117,11 +158,17 @@ describe('onOutcome', () => {
             const ms = delays[calls++ % delays.length] as number;
             return ms < 5 ? undefined : wait(ms);
           };
-          const trips = (where: typeof end, n: number) => {
-            if (end === where && n === at % specs.length) throw NO;
+          const trips = (where: string, n: number) => {
+            if (n !== at % specs.length) return;
+            if (end === where) throw NO;
+            if (end === `abort in ${where}`) aborter.abort();
           };
           function* messages() {
-            for (const data of specs) yield taken.push(data.n) && { n: data.n, data, ack: () => undefined };
+            for (const data of specs) {
+              taken.push(data.n);
+              if (way !== 'pushed') trips('next', data.n);
+              yield { n: data.n, data, ack: () => undefined };
+            }
           }
           async function* several({ n, ms, fails, results }: (typeof specs)[number]) {
             for (let left = results; left > 0; left--) yield await wait(ms).then(() => n);
@@ -133,7 +180,7 @@ describe('onOutcome', () => {
           const source = messages() as Generator<{ n: number; data: (typeof specs)[number] }>;
           const pool$ = workerPool<{ n: number; data: unknown }, number>({
             ...options,
-            scheduler: isPushed ? from(source) : source,
+            scheduler: { iterator: source, pushed: from(source), pullFrom: pullFrom(source) }[way],
             worker: inlineWorker(solve) as never,
             size: 2,
             queueCapacity: 4,
@@ -151,11 +198,7 @@ describe('onOutcome', () => {
               const { n } = outcome.task;
               told.push(outcome);
               if (outcome.status === 'cancelled') return pause();
-              if (
-                saves &&
-                outcome.status === 'done' &&
-                saved.filter((each) => each === n).length < (specs[n]?.results ?? 0)
-              )
+              if (saves && saved.filter((each) => each === n).length < (specs[n]?.results ?? 0))
                 problems.push(`${n} is not saved`);
               if (open >= (options.ordered ? 1 : options.processConcurrency)) problems.push('too many calls');
               trips('hook', n);
@@ -226,6 +269,25 @@ describe('onOutcome', () => {
     expect(contexts).toEqual(new Set(['mine']));
     expect(warnings.mock.calls.join()).toMatch(/onOutcome threw while its stream ended: .*no/);
     expect(warnings).toHaveBeenCalledOnce();
+  });
+
+  it('cannot commit offsets in order beside an overflow that drops', () => {
+    const options = { ordered: true, onOutcome: String, overflow: { strategy: 'drop-oldest' } } as const;
+    expect(() => workerPool({ scheduler: [1], worker: echo, ...options })).toThrow('overflow.strategy must be');
+  });
+
+  it.each(['at once', 'behind an operator'])('loses no read of pullFrom at a close: %s', async (where) => {
+    const [taken, heard] = [[] as number[], [] as number[]];
+    async function* popped() {
+      for (;;) yield await wait(10).then(() => taken.push(taken.length) - 1);
+    }
+    const pool = openPool(echo, { size: 1 });
+    const source$ =
+      where === 'at once' ? pullFrom(popped) : pullFrom(popped, { onDropped: (n) => heard.push(n) }).pipe(map(Number));
+    collect(source$.pipe(solveWith(pool, { onOutcome: ({ task }) => heard.push(task) })));
+    await vi.advanceTimersByTimeAsync(55);
+    await settle(pool.close());
+    expect(heard).toEqual(taken);
   });
 
   it('hears of what overflow drops, and status counts what an option refuses', async () => {
