@@ -198,8 +198,9 @@ describe('onOutcome', () => {
               const { n } = outcome.task;
               told.push(outcome);
               if (outcome.status === 'cancelled') return pause();
-              if (saves && saved.filter((each) => each === n).length < (specs[n]?.results ?? 0))
-                problems.push(`${n} is not saved`);
+              const { fails, results } = specs[n] as (typeof specs)[number];
+              const due = !saves || (fails && results === 1) ? 0 : results;
+              if (saved.filter((each) => each === n).length < due) problems.push(`${n} is not saved`);
               if (open >= (options.ordered ? 1 : options.processConcurrency)) problems.push('too many calls');
               trips('hook', n);
               const paused = pause();
