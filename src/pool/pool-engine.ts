@@ -11,6 +11,7 @@ import { cloneOption } from '../base/serialization/clone-option.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { CrewEvents } from '../crew/crew.js';
+import type { EarlyEnd } from '../quorum/early-end.js';
 import { nextPhase, takesTasks } from '../quorum/pool-phase.js';
 import { Shutdown } from '../quorum/shutdown.js';
 import { StallWatch, stallWarning } from '../quorum/stall-warning.js';
@@ -25,7 +26,6 @@ import { ReuseWatch } from './reused-task-warning.js';
 import { StatusMetrics } from './status/status-metrics.js';
 import { countsBySolver, statusOf } from './status/status-totals.js';
 import { Feeds, type FeedsConfig } from './streams/feeds.js';
-import type { EarlyEnd } from './streams/incomplete-stream-error.js';
 import { WorkerEvents, type WorkerEventsPool, type WorkerStages } from './worker-events.js';
 
 /** The stages of one pool, assembled by `createPool`. */

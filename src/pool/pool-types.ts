@@ -9,10 +9,10 @@ import type { KeyAndPriority, Task } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { Outlet } from '../base/interop/pause.js';
 import type { Crew } from '../crew/crew.js';
+import type { EarlyEnd } from '../quorum/early-end.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 import type { CheckedWindow } from './options/window-option-rules.js';
-import type { EarlyEnd } from './streams/incomplete-stream-error.js';
 
 /**
  * How a feed ended. `undefined`: every task has its outcome, and the consumer has received all of them. `isOrderly`:

@@ -3,8 +3,8 @@ import type { LogLine } from '../../base/contract/log-line.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
+import { DRAIN_CALLED, withCause } from '../../quorum/early-end.js';
 import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
-import { DRAIN_CALLED, withCause } from '../streams/incomplete-stream-error.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 import { type CloseOptions, cancelsWaiting } from './close-options.js';
 

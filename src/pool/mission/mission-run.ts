@@ -1,8 +1,8 @@
 import type { Subscriber } from 'rxjs';
 import { Outlet } from '../../base/interop/pause.js';
+import type { EarlyEnd } from '../../quorum/early-end.js';
 import type { Consumer, InContext } from '../../results/result-sink.js';
 import type { Ending, FeedHandle, PoolCore } from '../pool-types.js';
-import type { EarlyEnd } from '../streams/incomplete-stream-error.js';
 
 /** The part of a pool that a run uses. */
 export type RunCore = Pick<

@@ -1,7 +1,7 @@
 import { BehaviorSubject, distinctUntilChanged, type Observable, type Subscriber } from 'rxjs';
 import { captureContext } from '#platform';
+import { DRAIN_CALLED, type EarlyEnd } from '../../quorum/early-end.js';
 import type { Ending } from '../pool-types.js';
-import { DRAIN_CALLED, type EarlyEnd } from '../streams/incomplete-stream-error.js';
 import { MissionRun, type RunSubscriber, type StartRun } from './mission-run.js';
 import { MissionState } from './mission-state.js';
 

@@ -9,6 +9,7 @@ import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { StreamCounts } from '../../base/errors/error-classes.js';
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import { type EarlyEnd, incompleteError } from '../../quorum/early-end.js';
 import type { PoolMembership } from '../../quorum/pool-members.js';
 import type { MemberHandle } from '../../quorum/quorum-members.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
@@ -16,7 +17,6 @@ import { NO_SOURCE } from '../calls/run-calls.js';
 import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
 import { ReuseWatch } from '../reused-task-warning.js';
 import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
-import { type EarlyEnd, incompleteError } from './incomplete-stream-error.js';
 import { OutcomeRelay } from './outcome-relay.js';
 
 /** The parts of the pool that a feed uses. */

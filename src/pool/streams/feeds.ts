@@ -1,9 +1,9 @@
 import { IdMap } from '../../base/collections/id-map.js';
 import type { FeedId } from '../../base/contract/task.js';
+import type { EarlyEnd } from '../../quorum/early-end.js';
 import { RUN_FEED } from '../calls/run-calls.js';
 import type { FeedHandle, FeedRequest } from '../pool-types.js';
 import { FeedLifecycle, type FeedPool } from './feed-lifecycle.js';
-import type { EarlyEnd } from './incomplete-stream-error.js';
 
 export interface FeedsConfig extends FeedPool {
   /** Called when a stream was added or has ended. */

@@ -1,4 +1,4 @@
-import { PoolClosedError, type StreamCounts } from '../../base/errors/error-classes.js';
+import { PoolClosedError, type StreamCounts } from '../base/errors/error-classes.js';
 
 /** A request to end streams, whether or not their schedulers have ended. */
 export interface EarlyEnd {
