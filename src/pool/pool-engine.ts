@@ -5,16 +5,15 @@ import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
 import type { QueueKind, Routing, TaskQueue } from '../base/contract/task-queue.js';
-import { OptionError, PoolClosedError, RearguardError } from '../base/errors/error-classes.js';
+import { OptionError, RearguardError } from '../base/errors/error-classes.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
-import { encodeError } from '../base/wire/encode-error.js';
 import type { CrewEvents } from '../crew/crew.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
-import { nextPhase, takesTasks } from '../quorum/pool-phase.js';
+import { takesTasks } from '../quorum/pool-phase.js';
 import { Shutdown } from '../quorum/shutdown.js';
-import { StallWatch, stallWarning } from '../quorum/stall-warning.js';
+import { stallWarning } from '../quorum/stall-warning.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
 import { CallLimit } from './calls/call-limit.js';
 import { CallsBySolver } from './calls/calls-by-solver.js';
@@ -68,7 +67,6 @@ const hasStarted = ({ members }: Quorum): boolean => {
 
 /** Runs a pool from its start to its end. */
 export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
-  phase: Phase = 'running';
   readonly changed$: Subject<void> = new Subject();
   readonly logs$: Subject<LogLine> = new Subject();
   readonly workers: WorkerEvents = new WorkerEvents(this);
@@ -83,17 +81,8 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   private readonly metrics: StatusMetrics;
   private reportedPhase: Phase | undefined;
   private readonly cloneRules: CloneRules;
-  /** Set once no task can run any more, with the reason. */
-  private spawnFailure: Ending;
-  /** Set once everything was cancelled, with the reason. */
-  private cancelReason: Ending;
-  /** Set once an early end was requested: what the streams report about it. */
-  private early: EarlyEnd | undefined;
-  private stallWatch: StallWatch | undefined;
-  private readonly config: CoreConfig;
 
   constructor(config: CoreConfig, assemble: (events: StageEvents) => PoolStages) {
-    this.config = config;
     this.metrics = new StatusMetrics(config.now, config.concurrency);
     this.cloneRules = { checkClones: config.patience.checkClones, remote: config.remote };
     this.stages = assemble(this);
@@ -123,20 +112,36 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
       membership,
       queue,
       refusal: ({ solver }) => this.refuseSolver(solver),
-      finished: () => this.beginShutdown(),
+      finished: () => this.shutdown.begin(),
       changed: () => this.changed(),
     });
     this.shutdown = new Shutdown({
       crew,
       quorum$: this.quorum$,
-      accounts: () => ({
-        quiet: dispatcher.isQuiet,
-        drained: this.feeds.size === 0 && this.calls.pending === 0,
-        abandoned: dispatcher.hasAbandoned,
-      }),
-      over: (teardownError) => {
-        this.stallWatch?.stop();
-        this.phase = nextPhase(this.phase, teardownError ? 'fail' : 'stop');
+      clock: config,
+      work: {
+        closeIntake: (early) => {
+          this.feeds.drain(early);
+          for (const calls of this.calls.all) calls.end();
+        },
+        cancelWaiting: (early) => {
+          // If the shutdown had begun before, the feeds were not drained with this reason.
+          this.feeds.drain(early);
+          dispatcher.apply({ type: 'given-up', reason: early.cause });
+        },
+        cancelAll: (reason) => {
+          this.feeds.cancel(reason);
+          for (const calls of this.calls.all) calls.cancelAll(reason);
+        },
+        resume: () => this.resume(),
+        accounts: () => ({
+          quiet: dispatcher.isQuiet,
+          drained: this.feeds.size === 0 && this.calls.pending === 0,
+          abandoned: dispatcher.hasAbandoned,
+        }),
+      },
+      stalled: (ms) => this.stages.warn(stallWarning(ms, this.status(), this.feeds.awaited)),
+      over: () => {
         this.reportPhase();
         this.changed$.next();
         // The end of the last worker may still be reported, with the line that it had begun.
@@ -145,6 +150,10 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     });
     crew.start?.();
     this.changed();
+  }
+
+  get phase(): Phase {
+    return this.shutdown.phase;
   }
 
   get quorum$(): Observable<Quorum> {
@@ -173,7 +182,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   status(): PoolStatus {
     const { membership, dispatcher } = this.stages;
     const lingering = this.stages.lingering?.count ?? 0;
-    const closing = this.early !== undefined || this.cancelReason !== undefined;
+    const closing = (this.shutdown.early ?? this.shutdown.cancelled) !== undefined;
     const { lostWorkers, failedReplacements } = this.workers;
     const workers = membership.workerStatus();
     const rest = { closing, dropped: this.feeds.dropped, lostWorkers, failedReplacements, lingering, workers };
@@ -193,8 +202,9 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   feed(request: FeedRequest): FeedHandle {
     return this.feeds.add(this.stages.windows?.stream(request) ?? request, (handle) => {
       // The scheduler may have ended the pool while it sent its first values.
-      if (this.cancelReason) handle.cancel(this.cancelReason.error);
-      else if (this.shutdown.hasBegun && !request.isMission) handle.drain(this.early);
+      const { cancelled, hasBegun, early } = this.shutdown;
+      if (cancelled) handle.cancel(cancelled.error);
+      else if (hasBegun && !request.isMission) handle.drain(early);
     });
   }
 
@@ -213,8 +223,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   refusal(): Ending {
-    if (takesTasks(this.phase)) return undefined;
-    return this.spawnFailure ?? { error: new PoolClosedError('the pool is closed: it takes no more tasks') };
+    return this.shutdown.refusal;
   }
 
   broadcast(message: unknown): void {
@@ -247,32 +256,15 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   close(done: (ending: Ending) => void, early?: EarlyEnd): void {
-    this.early ??= early;
-    if (early) this.watchForStall();
-    this.beginShutdown();
-    this.shutdown.await(done);
-    // Resume last: user code that is told of the end may still pause the pool, until `await` was called.
-    this.resume();
+    this.shutdown.close(done, early);
   }
 
   giveUp(early: EarlyEnd): void {
-    this.early = early;
-    this.watchForStall();
-    this.beginShutdown();
-    // If the shutdown had begun before, `beginShutdown` has not drained the feeds with this reason.
-    this.feeds.drain(early);
-    this.stages.dispatcher.apply({ type: 'given-up', reason: early.cause });
-    this.resume();
+    this.shutdown.giveUp(early);
   }
 
   terminate(reason: unknown, failed: boolean, done: (ending: Ending) => void, atOnce = false): void {
-    if (failed) this.phase = nextPhase(this.phase, 'fail');
-    this.cancelAll(reason);
-    this.beginShutdown();
-    this.stages.crew.stop(encodeError(reason));
-    if (atOnce) this.stages.crew.terminate();
-    this.shutdown.await(done);
-    this.resume();
+    this.shutdown.terminate(reason, failed, done, atOnce);
   }
 
   /** Learns the solvers from the first worker, and refuses the streams and calls so far that ask for another one. */
@@ -297,10 +289,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   /** Cancels all tasks with the error, and refuses later ones with it. */
   failAll(error: unknown): void {
-    if (this.spawnFailure) return;
-    this.spawnFailure = { error };
-    this.phase = nextPhase(this.phase, 'fail');
-    this.cancelAll(error);
+    this.shutdown.fail(error);
   }
 
   /**
@@ -308,20 +297,12 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
    * shutdown.
    */
   changed(): void {
-    this.stallWatch?.progressed();
     this.stages.crew.keepProcessAlive?.(this.feeds.size > 0 || this.calls.pending > 0 || this.shutdown.hasBegun);
     this.reportPhase();
     this.shutdown.update();
     this.callLimit.update(!takesTasks(this.phase));
     this.reportIdle();
     if (this.changed$.observed) this.changed$.next();
-  }
-
-  private watchForStall(): void {
-    if (this.stallWatch || this.shutdown.isOver || this.cancelReason) return;
-    this.stallWatch = new StallWatch(this.config, (ms) => {
-      if (!this.cancelReason) this.stages.warn(stallWarning(ms, this.status(), this.feeds.awaited));
-    });
   }
 
   private reportIdle(): void {
@@ -334,19 +315,5 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     if (this.reportedPhase === this.phase) return;
     this.reportedPhase = this.phase;
     this.stages.observers.phase(this.phase);
-  }
-
-  private cancelAll(reason: unknown): void {
-    this.cancelReason ??= { error: reason };
-    this.feeds.cancel(reason);
-    for (const calls of this.calls.all) calls.cancelAll(reason);
-  }
-
-  private beginShutdown(): void {
-    this.shutdown.begin(() => {
-      this.phase = nextPhase(this.phase, 'drain');
-      this.feeds.drain(this.early);
-      for (const calls of this.calls.all) calls.end();
-    });
   }
 }

@@ -1,23 +1,54 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
+import type { Phase } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
-import { TeardownError } from '../base/errors/error-classes.js';
+import { PoolClosedError, TeardownError } from '../base/errors/error-classes.js';
+import { encodeError } from '../base/wire/encode-error.js';
+import type { EncodedError } from '../base/wire/worker-frames.js';
+import type { EarlyEnd } from './early-end.js';
+import { nextPhase, takesTasks } from './pool-phase.js';
+import { type StallClock, StallWatch } from './stall-warning.js';
 import { type RunProgress, termination } from './termination.js';
 
 type Ending = { readonly error: unknown } | undefined;
 
-export interface ShutdownConfig {
-  readonly crew: { stop(): void; stopReplacing?(): void };
-  readonly quorum$: Observable<Quorum>;
+/** The streams and calls of a pool. */
+export interface Work {
+  /** Takes nothing more from outside. */
+  closeIntake(early: EarlyEnd | undefined): void;
+  /** Cancels the tasks that have not begun. */
+  cancelWaiting(early: EarlyEnd): void;
+  cancelAll(reason: unknown): void;
+  resume(): void;
   accounts(): RunProgress;
-  /** Called once all workers and schedulers are gone. */
-  over(teardownError: Ending): void;
 }
 
-/** Shuts a pool down: from the moment when no work can come from outside until all workers and schedulers are gone. */
+export interface ShutdownConfig {
+  readonly work: Work;
+  readonly crew: { stop(abort?: EncodedError): void; terminate(): void; stopReplacing?(): void };
+  readonly quorum$: Observable<Quorum>;
+  readonly clock: StallClock;
+  /** Called once if a pool that closes has made no progress for so many ms. */
+  stalled(ms: number): void;
+  /** Called once all workers and schedulers are gone. */
+  over(): void;
+}
+
+/**
+ * The end of a pool, however it comes: it closes the intake, stops the crew when the quorum says so, and reports when
+ * all workers and schedulers are gone.
+ */
 export class Shutdown {
-  private accounts$: BehaviorSubject<RunProgress> | undefined;
-  private isComplete = false;
+  phase: Phase = 'running';
+  /** Set once an early end was requested: what the streams report about it. */
+  early: EarlyEnd | undefined;
+  /** Set once everything was cancelled, with the reason. */
+  cancelled: Ending;
+  /** Set once no task can run any more, with the reason. */
+  private failure: Ending;
   private teardownError: Ending;
+  private accounts$: BehaviorSubject<RunProgress> | undefined;
+  private stallWatch: StallWatch | undefined;
+  private isComplete = false;
   private readonly waiting: ((teardownError: Ending) => void)[] = [];
   private readonly config: ShutdownConfig;
 
@@ -29,31 +60,25 @@ export class Shutdown {
     return this.accounts$ !== undefined;
   }
 
-  get isOver(): boolean {
-    return this.isComplete;
-  }
-
   /** Whether a caller waits for the end. */
   get isAwaited(): boolean {
     return this.waiting.length > 0;
   }
 
-  /** Calls `done` once all workers and schedulers are gone. */
-  await(done: (teardownError: Ending) => void): void {
-    this.waiting.push(done);
-    this.finish();
+  /** Why a new task is refused; undefined while the pool takes tasks. */
+  get refusal(): Ending {
+    if (takesTasks(this.phase)) return undefined;
+    return this.failure ?? { error: new PoolClosedError('the pool is closed: it takes no more tasks') };
   }
 
-  /**
-   * Begins the shutdown. `closeIntake` must stop all work from outside: only then is the verdict of the quorum final.
-   * Idempotent.
-   */
-  begin(closeIntake: () => void): void {
+  /** Begins the shutdown. Only when no work can come from outside is the verdict of the quorum final. Idempotent. */
+  begin(): void {
     if (this.accounts$) return;
-    const { crew, quorum$, accounts } = this.config;
+    const { crew, quorum$, work } = this.config;
     this.accounts$ = new BehaviorSubject<RunProgress>({ quiet: false, drained: false });
-    closeIntake();
-    this.accounts$.next(accounts());
+    this.phase = nextPhase(this.phase, 'drain');
+    work.closeIntake(this.early);
+    this.accounts$.next(work.accounts());
     // No task will come for a replacement, so the end must not wait for its start.
     this.accounts$.subscribe(({ quiet }) => quiet && crew.stopReplacing?.());
     termination(quorum$, this.accounts$).subscribe({
@@ -67,11 +92,48 @@ export class Shutdown {
     });
   }
 
+  /** See `PoolCore.close`. */
+  close(done: (ending: Ending) => void, early?: EarlyEnd): void {
+    this.early ??= early;
+    if (early) this.watchForStall();
+    this.begin();
+    this.await(done);
+  }
+
+  /** See `PoolCore.giveUp`. */
+  giveUp(early: EarlyEnd): void {
+    this.early = early;
+    this.watchForStall();
+    this.begin();
+    this.config.work.cancelWaiting(early);
+    this.config.work.resume();
+  }
+
+  /** See `PoolCore.terminate`. */
+  terminate(reason: unknown, failed: boolean, done: (ending: Ending) => void, atOnce = false): void {
+    const { crew } = this.config;
+    if (failed) this.phase = nextPhase(this.phase, 'fail');
+    this.cancelAll(reason);
+    this.begin();
+    crew.stop(encodeError(reason));
+    if (atOnce) crew.terminate();
+    this.await(done);
+  }
+
+  /** Cancels all tasks with the error, and refuses later ones with it. */
+  fail(error: unknown): void {
+    if (this.failure) return;
+    this.failure = { error };
+    this.phase = nextPhase(this.phase, 'fail');
+    this.cancelAll(error);
+  }
+
   /** Called when the plan state has changed. */
   update(): void {
+    this.stallWatch?.progressed();
     const before = this.accounts$?.value;
     if (!before) return;
-    const now = this.config.accounts();
+    const now = this.config.work.accounts();
     const hasChanged =
       now.quiet !== before.quiet || now.drained !== before.drained || now.abandoned !== before.abandoned;
     if (hasChanged) this.accounts$?.next(now);
@@ -83,9 +145,30 @@ export class Shutdown {
     this.teardownError ??= { error: new TeardownError(message, { cause }) };
   }
 
+  private await(done: (teardownError: Ending) => void): void {
+    this.waiting.push(done);
+    this.finish();
+    // Resume last: user code that is told of the end may pause the pool until the end is awaited.
+    this.config.work.resume();
+  }
+
+  private cancelAll(reason: unknown): void {
+    this.cancelled ??= { error: reason };
+    this.config.work.cancelAll(reason);
+  }
+
+  private watchForStall(): void {
+    if (this.stallWatch || this.isComplete || this.cancelled) return;
+    this.stallWatch = new StallWatch(this.config.clock, (ms) => {
+      if (!this.cancelled) this.config.stalled(ms);
+    });
+  }
+
   private finish(): void {
     if (!this.isComplete) return;
-    this.config.over(this.teardownError);
+    this.stallWatch?.stop();
+    this.phase = nextPhase(this.phase, this.teardownError ? 'fail' : 'stop');
+    this.config.over();
     for (const done of this.waiting.splice(0)) done(this.teardownError);
   }
 }

@@ -6,18 +6,20 @@ const MARGIN_MS = 500;
 /** Number of streams that the warning names. */
 const NAMED = 5;
 
+export interface StallClock {
+  readonly patience: { readonly stopTimeout: number };
+  now(): number;
+  after(ms: number, work: () => void): Subscription;
+}
+
 /** Calls `warn` once if a pool that is closing has made no progress for longer than `stopTimeout`. */
 export class StallWatch {
-  private readonly pool: {
-    readonly patience: { readonly stopTimeout: number };
-    now(): number;
-    after(ms: number, work: () => void): Subscription;
-  };
+  private readonly pool: StallClock;
   private readonly warn: (ms: number) => void;
   private progressAt: number;
   private timer: Subscription | undefined;
 
-  constructor(pool: StallWatch['pool'], warn: (ms: number) => void) {
+  constructor(pool: StallClock, warn: (ms: number) => void) {
     this.pool = pool;
     this.warn = warn;
     this.progressAt = pool.now();

@@ -51,7 +51,7 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
   const values$ = new PausableObservable<T>((subscriber) => {
     const inContext = captureContext();
     const outlet = new Outlet();
-    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, onDropped);
+    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, onDropped as PullFromOptions<T>['onDropped']);
     subscriber.add(() => emitter.close());
     subscriber.add(outlet.connect(subscriber));
     outlet.onResume = () => emitter.run();
