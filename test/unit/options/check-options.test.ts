@@ -164,7 +164,7 @@ describe('good options', () => {
       resultCapacity: 1,
       resultBytes: 1,
       transferTask: () => [],
-      overflow: { strategy: 'drop-oldest', bytes: 1, limit: 0 },
+      overflow: { strategy: 'buffer', bytes: 1, limit: 0 },
       signal: AbortSignal.abort(),
       total: 12,
       maxAttempts: 1,
