@@ -1,4 +1,5 @@
 // A TypeDoc plugin for `npm run docs`. It puts the pages in order, names them after their first heading, and draws the marble diagrams in doc comments.
+// It leads links to the source of an option to its place in the reference.
 // It also shows linked source files as text, because a server would offer them for download or take .ts for a video.
 import { renameSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -21,7 +22,22 @@ const drawn = (text) => {
   return `<p><img alt="${said}" src="data:image/svg+xml;base64,${source}"></p>`;
 };
 
-const AS_TEXT = /(media\/[^"/]+\.(?:ts|mjs|cjs|js)|media\/LICENSE)(?=")/g;
+/** A link to a source file with a name as its title: `[text](../../src/api/pool.ts "Pool.run")`. */
+const TO_REFERENCE = /\]\([^\s)]+\.ts "([\w$.]+)"\)/g;
+
+/** What the reference has under a name such as `Pool.run`. */
+function documented(project, name) {
+  const [first, member] = name.split('.');
+  const found = project.children
+    .flatMap((module) => module.children)
+    .filter((each) => each.name === first && !each.isReference())
+    .map((each) => (member ? each.getChildByName([member]) : each))
+    .find(Boolean);
+  if (!found) throw new Error(`a page links to ${name}, which is not in the reference`);
+  return found;
+}
+
+const AS_TEXT = /(media\/[^"/]+\.(?:ts|mjs|cjs|js|json|sh|yaml)|media\/LICENSE)(?=")/g;
 
 const SAMPLE =
   "import { a } from 'b';\n\nconst { c } = await a.run(new URL('./d.js', import.meta.url), (e) => [e, 1]);\n";
@@ -95,7 +111,10 @@ export function load(app) {
   app.renderer.on(
     MarkdownEvent.PARSE,
     (event) => {
-      event.parsedText = event.parsedText.replace(MARBLES, (_, text) => drawn(text));
+      const { model, project } = event.page;
+      event.parsedText = event.parsedText
+        .replace(MARBLES, (_, text) => drawn(text))
+        .replace(TO_REFERENCE, (_, name) => `](${app.renderer.router.relativeUrl(model, documented(project, name))})`);
     },
     100,
   );
