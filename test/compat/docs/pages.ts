@@ -72,7 +72,7 @@ const env = Object.fromEntries(
 );
 
 /** Runs an example as it was built and returns what it prints; throws if it fails or complains. */
-async function printedBy(file: string): Promise<string> {
+export async function printedBy(file: string): Promise<string> {
   if (file.endsWith('.sh')) return printedByScript(file);
   const built = new URL(`build/${file.replace(/\.ts$/, '.js')}`, root);
   const { stdout, stderr } = await run(process.execPath, [fileURLToPath(built)], { cwd: root, env, timeout: 60_000 });
