@@ -22,7 +22,7 @@ const drawn = (text) => {
   return `<p><img alt="${said}" src="data:image/svg+xml;base64,${source}"></p>`;
 };
 
-/** A link to a source file with a name as its title: `[text](../../src/api/pool.ts "Pool.run")`. */
+/** A link to a source file with a name as its title: `[text](../../src/pool/api/pool.ts "Pool.run")`. */
 const TO_REFERENCE = /\]\([^\s)]+\.ts "([\w$.]+)"\)/g;
 
 /** What the reference has under a name such as `Pool.run`. */
