@@ -1,4 +1,4 @@
-// The build: `npm run build`. Each object below is a configuration of Rolldown. docs/decisions.md has the reasons: 20 and 32.
+// The build: `npm run build`. Each object below is a configuration of Rolldown. docs/internals/decisions.md has the reasons: 20 and 32.
 import { readFileSync, rmSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { build } from 'rolldown';

@@ -1,9 +1,9 @@
-// Writes the speed table and charts into docs/comparison.md, from the measurements of `npm run bench -- --save docs/charts/bench.json`.
+// Writes the speed table and charts into docs/start/comparison.md, from the measurements of `npm run bench -- --save docs/charts/bench.json`.
 //   node scripts/speed-table.mjs
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 
-const PAGE = new URL('../docs/comparison.md', import.meta.url);
+const PAGE = new URL('../docs/start/comparison.md', import.meta.url);
 const CHARTS = new URL('../docs/charts/', import.meta.url);
 const MEASURED = new URL('bench.json', CHARTS);
 const BLOCK = /(<!-- speed: begin[^\n]*-->\n)[\s\S]*?(<!-- speed: end -->)/;
@@ -86,5 +86,5 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
     process.exit(1);
   }
   writeFileSync(PAGE, withSpeed(readFileSync(PAGE, 'utf8')));
-  console.log('docs/comparison.md has the numbers of docs/charts/bench.json');
+  console.log('docs/start/comparison.md has the numbers of docs/charts/bench.json');
 }

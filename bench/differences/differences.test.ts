@@ -1,4 +1,4 @@
-// How the other pools behave, as docs/moving-over says. These are not tests of rearguard, and some fail by chance.
+// How the other pools behave, as docs/start/moving-over says. These are not tests of rearguard, and some fail by chance.
 //   npm run bench -- differences
 import { once } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';

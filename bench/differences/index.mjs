@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { startVitest } from 'vitest/node';
 
-/** Tries what docs/moving-over says of the other pools. */
+/** Tries what docs/start/moving-over says of the other pools. */
 export async function differences(filters) {
   if (!existsSync(new URL('../node_modules/p-queue', import.meta.url))) {
     console.error('the other pools are not installed: npm ci --prefix bench');

@@ -1,4 +1,4 @@
-// Prints how rearguard and other pools handle faults, and how fast rearguard detects them. The first table also goes into docs/comparison.md.
+// Prints how rearguard and other pools handle faults, and how fast rearguard detects them. The first table also goes into docs/start/comparison.md.
 //   npm run bench -- faults [--json] [--runs 20] [--only rearguard,piscina]
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';

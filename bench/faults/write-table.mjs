@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { FAULTS } from './deeds.mjs';
 import { BYSTANDERS } from './limits.mjs';
 
-const PAGE = new URL('../../docs/comparison.md', import.meta.url);
+const PAGE = new URL('../../docs/start/comparison.md', import.meta.url);
 const TABLE = /^\| \| process\.exit \|.*\n(?:\|.*\n)+/m;
 
 /** @param {{ label: string, cells: Awaited<ReturnType<import('./measure-cell.mjs').measureCell>>[] }[]} rows */

@@ -1,4 +1,4 @@
-// Tries what rearguard and other pools can do, prints it, and writes it to docs/comparison.md.
+// Tries what rearguard and other pools can do, prints it, and writes it to docs/start/comparison.md.
 //   npm run bench -- features [--rows maxQueue,Deno] [--only rearguard,piscina]
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -7,7 +7,7 @@ import { GROUPS, PEERS, programOf, ROWS } from './rows.mjs';
 import { answersOf, keyOf, titleOf, withFeatures } from './table.mjs';
 import { tryCell } from './try-cell.mjs';
 
-const PAGE = new URL('../../docs/comparison.md', import.meta.url);
+const PAGE = new URL('../../docs/start/comparison.md', import.meta.url);
 const AT_A_TIME = 2;
 const LABEL_WIDTH = 37;
 const ANSWER_WIDTH = 12;

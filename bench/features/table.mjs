@@ -1,4 +1,4 @@
-// The table of docs/comparison.md, from answers and back.
+// The table of docs/start/comparison.md, from answers and back.
 import { readFileSync } from 'node:fs';
 import { GROUPS, PEERS } from './rows.mjs';
 

@@ -6,7 +6,7 @@ import { generate } from 'selfsigned';
 import { expect, it, onTestFinished } from 'vitest';
 import { findNatsServer } from '../../scripts/nats-server.mjs';
 
-const guide = readFileSync(new URL('../../docs/guides/many-machines.md', import.meta.url), 'utf8');
+const guide = readFileSync(new URL('../../docs/addons/many-machines.md', import.meta.url), 'utf8');
 const configurations = [...guide.matchAll(/^## (.+)$|^```conf\n([\s\S]*?)^```$/gm)].reduce<[string, string][]>(
   (found, [, heading, text], index, all) => {
     const section = all.slice(0, index).findLast(([, title]) => title !== undefined)?.[1];

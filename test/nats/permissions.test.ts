@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { fixture } from '../support/mission.js';
 import { natsServer } from '../support/nats/server.js';
 
-const guide = readFileSync(new URL('../../docs/guides/many-machines.md', import.meta.url), 'utf8');
+const guide = readFileSync(new URL('../../docs/addons/many-machines.md', import.meta.url), 'utf8');
 /** The permissions that the guide gives to a host. */
 const [, config = ''] = /^## Permissions$[\s\S]*?^```conf\n([\s\S]*?)^```$/m.exec(guide) ?? [];
 

@@ -3,7 +3,7 @@ import { answersOf, withFeatures } from '../../../bench/features/table.mjs';
 import { speedBlock, withSpeed } from '../../../scripts/speed-table.mjs';
 import { read } from './pages.js';
 
-const PAGE = 'docs/comparison.md';
+const PAGE = 'docs/start/comparison.md';
 
 it('has every feature, and the versions of bench/package.json: `npm run bench -- features`', () => {
   const page = read(PAGE);

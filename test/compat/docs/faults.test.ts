@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { filesIn, read, root } from './pages.js';
 
-const [, section = ''] = /^## Faults, effects, tests\n([\s\S]*?)^## /m.exec(read('docs/protocol.md')) ?? [];
+const [, section = ''] = /^## Faults, effects, tests\n([\s\S]*?)^## /m.exec(read('docs/internals/protocol.md')) ?? [];
 const rows = section
   .split('\n')
   .filter((line) => /^\| (?!fault \|)/.test(line))

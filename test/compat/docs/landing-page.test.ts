@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { read } from './pages.js';
 
 const page = read('docs/index.md');
-const reliability = read('docs/reliability.md');
+const reliability = read('docs/internals/reliability.md');
 
 interface Row {
   readonly name: string;
@@ -54,7 +54,7 @@ it('has the speed of the last bench', () => {
   );
 });
 
-it.each(['docs/index.md', 'docs/guides/getting-started.md'])('%s installs the file that `npm pack` makes', (file) => {
+it.each(['docs/index.md', 'docs/start/getting-started.md'])('%s installs the file that `npm pack` makes', (file) => {
   const { name, version } = JSON.parse(read('package.json')) as { name: string; version: string };
   expect(read(file)).toContain(`npm install ../rearguard/${name}-${version}.tgz rxjs`);
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ROOT } from '../../support/programs.js';
 
-const doc = readFileSync(join(ROOT, 'docs/poor-mans-pool.md'), 'utf8');
+const doc = readFileSync(join(ROOT, 'docs/start/poor-mans-pool.md'), 'utf8');
 const lines = (text: string): string[] =>
   text
     .split('\n')
@@ -11,7 +11,7 @@ const lines = (text: string): string[] =>
     .filter((line) => line !== '');
 const quotes = [...doc.matchAll(/```ts\n\/\/ (\S+)\n([^`]+)```/g)].map(([, file = '', code = '']) => ({ file, code }));
 
-describe('docs/poor-mans-pool.md', () => {
+describe('docs/start/poor-mans-pool.md', () => {
   test.each(quotes)('quotes $file as it is', ({ file, code }) => {
     expect(lines(readFileSync(join(ROOT, file), 'utf8')).join('\n')).toContain(lines(code).join('\n'));
   });

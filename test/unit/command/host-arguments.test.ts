@@ -45,7 +45,7 @@ describe('the command of a host', () => {
   });
 
   it('has its help in the documentation', () => {
-    const page = readFileSync(new URL('../../../docs/how-to/hosts-from-a-shell.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../../docs/addons/hosts-from-a-shell.md', import.meta.url), 'utf8');
     expect(page).toContain(`\n${HOST_HELP}\n`);
   });
 
