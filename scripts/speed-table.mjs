@@ -41,7 +41,7 @@ export function speedBlock({ text, loads }, charts) {
   ];
   const conditions = text.split('\n')[0];
   const pictures = charts.map(
-    (name) => `![${name.replace('.svg', '')}: rearguard compared with other pools](charts/${name})`,
+    (name) => `![${name.replace('.svg', '')}: rearguard compared with other pools](../charts/${name})`,
   );
   return [
     '',

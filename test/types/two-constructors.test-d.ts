@@ -15,9 +15,7 @@ type Batch = { default: typeof batch };
 
 // Every option has a place: at the controller or at the hosts. But a host has the slots that it announced, and no spare ones.
 type OfHosts = keyof ServeWorkersOptions | 'spareWorkers';
-// A run that is stored is no consumer of another broker.
-type OfBrokers = 'payload' | 'onOutcome';
-expectTypeOf<Exclude<keyof WorkerPoolOptions<1, 2>, keyof NatsPoolOptions<1, 2> | OfHosts | OfBrokers>>().toBeNever();
+expectTypeOf<Exclude<keyof WorkerPoolOptions<1, 2>, keyof NatsPoolOptions<1, 2> | OfHosts>>().toBeNever();
 expectTypeOf<Exclude<keyof OpenPoolOptions, keyof OpenNatsPoolOptions | OfHosts>>().toBeNever();
 
 declare const options: SolveOptions<number, string, Date> & Pick<WorkerPoolOptions<number, string>, 'scheduler'>;

@@ -345,7 +345,7 @@ export interface SolveOptions<T, R, P = R> {
    * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
    * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before
    * the result is emitted. A failed task does not end the stream. What it throws errors the stream. The idea is the
-   * acknowledger of Broadway. Cannot be combined with `journal`. Default: none.
+   * acknowledger of Broadway. Refused beside `journal` and by `natsPool`. Default: none.
    *
    * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
    * cancelled as well. A task may give several results only if there is `processResult`. Its `value` is then `undefined`.
@@ -364,7 +364,7 @@ export interface SolveOptions<T, R, P = R> {
    * this thread with its methods, and all other options get it. Only `window.by` gets the payload.
    *
    * It may be called more than once for a task, so it must not change anything, and it cannot be async. If it throws, that task fails without a
-   * retry. A solver that enqueues child tasks errors the stream. Cannot be combined with `journal`. Default: the whole task
+   * retry. A solver that enqueues child tasks errors the stream. Refused beside `journal` and by `natsPool`. Default: the whole task
    * travels.
    */
   payload?(task: T): unknown;

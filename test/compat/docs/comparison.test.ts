@@ -58,7 +58,7 @@ it('shows the best median of each pool, whichever way is better', () => {
     '| tiny tasks | tasks a second | 2,000 | 1,235 |  |',
     '| the end | ms | 4.0 |  | 2.5 |',
     '',
-    '![tiny: rearguard compared with other pools](charts/tiny.svg)',
+    '![tiny: rearguard compared with other pools](../charts/tiny.svg)',
     '',
     '',
   ]);

@@ -44,9 +44,7 @@ export interface OpenNatsPoolOptions<T = unknown>
     Pick<OpenPoolOptions<T>, 'maxQueue' | 'patience' | 'perKey'> {}
 
 /** Options of `natsPool`: those of `workerPool`, without those of its workers. An option given as `undefined` means its default. */
-export interface NatsPoolOptions<T, R, P = R>
-  extends ControllerOptions<T>,
-    Omit<SolveOptions<T, R, P>, 'payload' | 'onOutcome'> {
+export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, SolveOptions<T, R, P> {
   /** Name of the run, with the same characters as `name`. A controller that is restarted with the same name continues the run, unless the run is over. Default `main`. */
   readonly run?: string | undefined;
   /**
