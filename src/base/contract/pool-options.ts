@@ -50,7 +50,7 @@ export interface Recycle {
   readonly afterMs?: number | undefined;
   /**
    * Maximum heap in use in MiB (2²⁰ bytes), above 0. Garbage that has not been collected yet counts. The heap is
-   * measured when the worker sends results, at most ten times per second. Node only.
+   * measured when the worker sends results, at most ten times per second. Not in browsers.
    */
   readonly aboveHeapMb?: number | undefined;
   /**
