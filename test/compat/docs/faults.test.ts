@@ -9,7 +9,10 @@ const rows = section
   .filter((line) => /^\| (?!fault \|)/.test(line))
   .map((line) => {
     const [fault = '', , tests = ''] = line.slice(2, -2).split(' | ');
-    return { fault, tests: [...tests.matchAll(/\]\(([^)]+)\)/g)].map(([, to]) => posix.join('docs', to as string)) };
+    return {
+      fault,
+      tests: [...tests.matchAll(/\]\(([^)]+)\)/g)].map(([, to]) => posix.join('docs/internals', to as string)),
+    };
   });
 
 describe('the table of faults', () => {
