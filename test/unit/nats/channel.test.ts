@@ -3,7 +3,7 @@ import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
 import { Channel } from '../../../src/addons/nats/protocol/channel.js';
 import { packetListener } from '../../../src/addons/nats/protocol/packet.js';
-import { WINDOW_BYTES } from '../../../src/addons/nats/protocol/send-window.js';
+import { WINDOW_BYTES } from '../../../src/addons/nats/protocol/send-buffer.js';
 import type { Broker } from '../../../src/base/contract/broker.js';
 import { runs } from '../../support/property-runs.js';
 

@@ -4,7 +4,7 @@ import { type Parts, piecesOf, sizeOf } from './byte-parts.js';
 import { encodeParts, newWriter } from './codec.js';
 import { readMessage } from './message-codec.js';
 import { LENGTH_BYTES, MAX_HEADER_BYTES, type Packet, Reassembler, writePacket } from './packet.js';
-import { appendTo, MIN_WINDOW_BYTES, SendWindow, WINDOW_BYTES, windowAmong } from './send-window.js';
+import { appendTo, MIN_WINDOW_BYTES, SendWindow, WINDOW_BYTES, windowAmong } from './send-buffer.js';
 import { Timers } from './timers.js';
 
 const MIB = 2 ** 20;

@@ -1,6 +1,6 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { BrokerStream, StreamFault } from '../../../base/contract/broker.js';
-import { CongestionWindow, INITIAL_WINDOW_BYTES } from './congestion-window.js';
+import { CongestionWindow, INITIAL_WINDOW_BYTES } from './congestion-control.js';
 import type { Timers } from './timers.js';
 
 /** Bytes that a channel has under way at most. */
