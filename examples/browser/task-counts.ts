@@ -18,21 +18,21 @@ export class Backpressure {
     into.replaceChildren();
     this.headline = headline;
     this.size = size;
-    const window = QUEUE_CAPACITY + size;
+    const limit = QUEUE_CAPACITY + size;
     this.bars = {
-      queue: addBar(into, 'Queue', 'queue', window),
+      queue: addBar(into, 'Queue', 'queue', limit),
       hand: addBar(into, 'In flight', 'hand', size * IN_HAND),
-      credits: addBar(into, 'Credits', 'credits', window),
+      credits: addBar(into, 'Credits', 'credits', limit),
     };
   }
 
   show({ queued, inFlight, waitingRetry, paused, phase, closing }: PoolStatus): void {
-    const window = QUEUE_CAPACITY + this.size;
-    const credits = Math.max(0, window - queued - inFlight - waitingRetry);
+    const limit = QUEUE_CAPACITY + this.size;
+    const credits = Math.max(0, limit - queued - inFlight - waitingRetry);
     // Child tasks wait in the queue as well, so it may hold more than the scheduler may send.
-    fill(this.bars.queue, queued, window, `${queued}`);
+    fill(this.bars.queue, queued, limit, `${queued}`);
     fill(this.bars.hand, inFlight, this.size * IN_HAND);
-    fill(this.bars.credits, credits, window);
+    fill(this.bars.credits, credits, limit);
     const words =
       phase === 'stopped'
         ? 'stopped'

@@ -133,7 +133,7 @@ describe('a stream', () => {
 });
 
 describe('a reader', () => {
-  it('begins again with a small window if answers wait behind the messages', async () => {
+  it('begins again with few messages ahead if answers wait behind the messages', async () => {
     const nc = await client();
     const stream = streamOf(await connectBroker(nc).broker, 'crowded');
     await stream.create();

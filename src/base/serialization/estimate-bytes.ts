@@ -1,6 +1,6 @@
 import { ownValue } from './clone-fault.js';
 
-/** By default, tasks up to this size are pulled as far ahead as the window allows. */
+/** By default, tasks up to this size are pulled as far ahead as `queueCapacity` allows. */
 export const SMALL_TASK_BYTES = 2048;
 
 /** What a number, or the reference to a value, takes. */

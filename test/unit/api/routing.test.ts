@@ -26,7 +26,7 @@ describe.each(['a stream', 'calls'])('in %s', (way) => {
       'a1@0 a2@0 b1@0 a3@1',
     ],
     [
-      'the rate is a sliding window for each key',
+      'the rate is a sliding period for each key',
       'key',
       { perKey: { rate } },
       'a1 a2 a3 a4 b1',

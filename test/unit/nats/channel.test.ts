@@ -3,7 +3,7 @@ import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
 import { Channel } from '../../../src/addons/nats/protocol/channel.js';
 import { packetListener } from '../../../src/addons/nats/protocol/packet.js';
-import { WINDOW_BYTES } from '../../../src/addons/nats/protocol/send-buffer.js';
+import { MAX_LIMIT_BYTES } from '../../../src/addons/nats/protocol/send-buffer.js';
 import type { Broker } from '../../../src/base/contract/broker.js';
 import { runs } from '../../support/property-runs.js';
 
@@ -60,14 +60,14 @@ it('delivers each message once and in order in both directions, whichever packet
   );
 });
 
-it('has one window under way, and sends nothing twice just because the network is slow', () => {
+it('has no more than its limit under way, and sends nothing twice just because the network is slow', () => {
   const maxMessageBytes = 2 ** 16;
   const { clock, a, b } = connected({ maxMessageBytes, delayMs: 1_000 });
-  a.channel.send(new Uint8Array(3 * WINDOW_BYTES));
-  expect(a.sentBytes).toBeLessThan(WINDOW_BYTES + maxMessageBytes);
+  a.channel.send(new Uint8Array(3 * MAX_LIMIT_BYTES));
+  expect(a.sentBytes).toBeLessThan(MAX_LIMIT_BYTES + maxMessageBytes);
   clock.flush();
   expect(b.got.length).toBe(1);
-  expect(a.sentBytes).toBeLessThan(3 * WINDOW_BYTES + maxMessageBytes);
+  expect(a.sentBytes).toBeLessThan(3 * MAX_LIMIT_BYTES + maxMessageBytes);
 });
 
 it('goes on after a message that cannot be cloned', () => {
@@ -98,9 +98,9 @@ it('sends typed arrays as they were at the call, in order, wherever the pieces a
   );
 });
 
-it('opens its window within a few round trips on a fast line', () => {
+it('raises its limit within a few round trips on a fast line', () => {
   const { clock, a, b } = connected({ maxMessageBytes: 2 ** 20 });
-  a.channel.send(new Uint8Array(WINDOW_BYTES));
+  a.channel.send(new Uint8Array(MAX_LIMIT_BYTES));
   clock.maxFrames = 20;
   clock.flush();
   expect(b.got.length).toBe(1);

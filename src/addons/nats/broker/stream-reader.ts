@@ -112,8 +112,8 @@ export class StreamReader {
   }
 
   /**
-   * The server doubles its window with each answer, up to 32 MB, however slow the line is. Signs of life would wait
-   * behind all that. A new consumer begins with a small window again.
+   * The server doubles what it sends ahead with each answer, up to 32 MB, however slow the line is. Signs of life would wait
+   * behind all that. A new consumer begins with little again.
    */
   private allowMore(consumer: Consumer, subject: string): void {
     const askedAt = this.ticks;

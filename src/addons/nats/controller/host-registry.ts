@@ -197,11 +197,11 @@ export class HostRegistry {
     channel.open();
     this.sessions.set(session, host);
     this.hosts.set(hostId, host);
-    this.shareWindow();
+    this.shareLimit();
     return host;
   }
 
-  private shareWindow(): void {
+  private shareLimit(): void {
     // Stored answers come through one reader, with the flow control of the server.
     if (!this.config.terms.run) for (const { channel } of this.hosts.values()) channel.shareAmong(this.hosts.size);
   }
@@ -215,7 +215,7 @@ export class HostRegistry {
   private tick(hasServer: boolean): void {
     const { terms, hostTimeout, canJudge } = this.config;
     this.announce();
-    this.shareWindow();
+    this.shareLimit();
     if (!this.farewell && !(hasServer && canJudge())) return;
     for (const host of [...this.hosts.values()]) {
       host.silentMs += terms.heartbeatMs;

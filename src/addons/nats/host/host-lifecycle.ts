@@ -183,19 +183,19 @@ export class HostLifecycle implements WorkerHost {
       closed: () => {
         if (!sessions.delete(id)) return;
         this.broadcasts.forgetLater(terms.controller);
-        this.shareWindow();
+        this.shareLimit();
         this.update();
       },
       failed: (error: unknown) => this.cutOff(error),
     };
     const session = new HostSession(host, id, terms, predecessor);
     sessions.set(id, session);
-    this.shareWindow();
+    this.shareLimit();
     if (this.stage !== 'open') session.leave();
     crew.update();
   }
 
-  private shareWindow(): void {
+  private shareLimit(): void {
     for (const { channel } of this.sessions.values()) channel.shareAmong(this.sessions.size);
   }
 

@@ -4,7 +4,7 @@ import { type Parts, piecesOf, sizeOf } from './byte-parts.js';
 import { encodeParts, newWriter } from './codec.js';
 import { readMessage } from './message-codec.js';
 import { LENGTH_BYTES, MAX_HEADER_BYTES, type Packet, Reassembler, writePacket } from './packet.js';
-import { appendTo, MIN_WINDOW_BYTES, SendWindow, WINDOW_BYTES, windowAmong } from './send-buffer.js';
+import { appendTo, limitAmong, MAX_LIMIT_BYTES, MIN_LIMIT_BYTES, SendBuffer } from './send-buffer.js';
 import { Timers } from './timers.js';
 
 const MIB = 2 ** 20;
@@ -44,7 +44,7 @@ export class Channel<Out, In> {
   /** Number of packets that have come, without a gap. */
   received = 0;
   private readonly config: ChannelConfig<In>;
-  private readonly window = new SendWindow(
+  private readonly sendBuffer = new SendBuffer(
     () => this.config.clock.now(),
     (packet) => this.config.broker.free?.(packet),
   );
@@ -59,8 +59,8 @@ export class Channel<Out, In> {
   /** The packets of the message that is being put together. */
   private readonly assembling: Uint8Array[] = [];
   private unacknowledgedBytes = 0;
-  /** The window that the other end is to keep. */
-  private receiveWindow = WINDOW_BYTES;
+  /** The limit of bytes under way that the other end is to keep. */
+  private receiveLimit = MAX_LIMIT_BYTES;
   private resends = 0;
   private isDirect = false;
   private isClosed = false;
@@ -75,12 +75,12 @@ export class Channel<Out, In> {
 
   /** Bytes that were given to `send` and are not confirmed. */
   get backlog(): number {
-    return this.window.backlog + this.outboxBytes;
+    return this.sendBuffer.backlog + this.outboxBytes;
   }
 
   /** Number of packets that have arrived, or are stored. */
   get confirmed(): number {
-    return this.window.confirmed;
+    return this.sendBuffer.confirmed;
   }
 
   /** Position in the stream of the oldest packet whose message was not passed on yet. */
@@ -92,26 +92,26 @@ export class Channel<Out, In> {
 
   /** Tells the other end its share of what may be under way to this process, to which so many channels lead. */
   shareAmong(channels: number): void {
-    const before = this.receiveWindow;
-    this.receiveWindow = windowAmong(channels);
-    if (this.receiveWindow !== before && !this.isClosed) this.signal('ack', 0);
+    const before = this.receiveLimit;
+    this.receiveLimit = limitAmong(channels);
+    if (this.receiveLimit !== before && !this.isClosed) this.signal('ack', 0);
   }
 
   /** Begins to send straight to the other end. */
   open(): void {
     const { broker, subject } = this.config;
     this.isDirect = true;
-    this.window.open((packet, sequence) => {
+    this.sendBuffer.open((packet, sequence) => {
       broker.publish(subject, packet);
       // By itself the other end confirms only much more than this.
-      if (this.window.isCongested && sequence === this.window.sent - 1) this.probe();
+      if (this.sendBuffer.isCongested && sequence === this.sendBuffer.sent - 1) this.probe();
       else this.probeSoon();
     });
   }
 
   /** Begins to send into a stream that the other end follows. */
   openInto(stream: BrokerStream, replied: (fault: StreamFault | undefined) => void): void {
-    if (!this.isClosed) this.window.open(appendTo(stream, this.window, this.timers, replied));
+    if (!this.isClosed) this.sendBuffer.open(appendTo(stream, this.sendBuffer, this.timers, replied));
   }
 
   /** Throws, and sends nothing, if the message cannot be cloned or is too large. */
@@ -121,7 +121,7 @@ export class Channel<Out, In> {
     const bytes = sizeOf(parts);
     checkMessageSize(bytes);
     const size = LENGTH_BYTES + bytes;
-    const bodyBytes = Math.min(this.packetBytes, this.window.packetBytes) - MAX_HEADER_BYTES;
+    const bodyBytes = Math.min(this.packetBytes, this.sendBuffer.packetBytes) - MAX_HEADER_BYTES;
     const travelsAlone = parts.length > 1 || size > bodyBytes;
     if (travelsAlone || this.outboxBytes + size > bodyBytes) this.flush();
     if (travelsAlone) {
@@ -137,28 +137,29 @@ export class Channel<Out, In> {
   whenConfirmed(done: () => void): void {
     this.flush();
     this.probe();
-    this.window.whenConfirmed(done);
+    this.sendBuffer.whenConfirmed(done);
   }
 
   /** Takes a packet of the other end. */
   receive(packet: Packet, position = 0): void {
     if (this.isClosed) return;
     const { kind, sequence, ack, index } = packet;
-    const { window } = this;
-    if (kind === 'ack' || kind === 'gap') window.size = Math.max(MIN_WINDOW_BYTES, packet.count);
-    if (this.isDirect) while (window.confirmed < Math.min(ack, window.sent)) window.confirm(window.confirmed);
+    const { sendBuffer } = this;
+    if (kind === 'ack' || kind === 'gap') sendBuffer.limit = Math.max(MIN_LIMIT_BYTES, packet.count);
+    if (this.isDirect)
+      while (sendBuffer.confirmed < Math.min(ack, sendBuffer.sent)) sendBuffer.confirm(sendBuffer.confirmed);
     if (kind === 'messages' || kind === 'piece') this.receiveInOrder(packet, position);
     else if (kind === 'probe') this.signal(sequence > this.received ? 'gap' : 'ack', index);
     else if (kind === 'gap' && index === this.resends) {
       this.resends++;
-      window.resend();
+      sendBuffer.resend();
     }
   }
 
   /** Drops what was not sent. */
   close(): void {
     this.isClosed = true;
-    this.window.close();
+    this.sendBuffer.close();
     this.timers.stop();
   }
 
@@ -177,7 +178,7 @@ export class Channel<Out, In> {
   private read(packet: Packet, position: number): void {
     this.received++;
     if (position === 0) this.unacknowledgedBytes += packet.body.length;
-    if (this.unacknowledgedBytes >= this.receiveWindow / 4) this.signal('ack', 0);
+    if (this.unacknowledgedBytes >= this.receiveLimit / 4) this.signal('ack', 0);
     this.reassembler.add(packet, position, this.take);
     this.freeWhenRead(packet);
   }
@@ -208,20 +209,22 @@ export class Channel<Out, In> {
   };
 
   private push(kind: Packet['kind'], parts: readonly Uint8Array[], index: number, count: number): void {
-    const { window, config, received: ack } = this;
-    window.push(writePacket({ kind, session: config.session, sequence: window.pushed, ack, index, count }, parts));
+    const { sendBuffer, config, received: ack } = this;
+    sendBuffer.push(
+      writePacket({ kind, session: config.session, sequence: sendBuffer.pushed, ack, index, count }, parts),
+    );
   }
 
   private probe(): void {
-    if (!this.isDirect || this.window.confirmed === this.window.sent) return;
+    if (!this.isDirect || this.sendBuffer.confirmed === this.sendBuffer.sent) return;
     this.signal('probe', this.resends);
     this.probeSoon();
   }
 
   private signal(kind: Packet['kind'], index: number): void {
     const { broker, subject, session } = this.config;
-    const { received: ack, receiveWindow: count } = this;
+    const { received: ack, receiveLimit: count } = this;
     this.unacknowledgedBytes = 0;
-    broker.publish(subject, writePacket({ kind, session, sequence: this.window.sent, ack, index, count }));
+    broker.publish(subject, writePacket({ kind, session, sequence: this.sendBuffer.sent, ack, index, count }));
   }
 }
