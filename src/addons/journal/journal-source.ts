@@ -1,5 +1,4 @@
 import { warn } from '#platform';
-import type { MemberState } from '../../base/contract/quorum.js';
 import type {
   HandoverWatch,
   OpenSource,
@@ -13,11 +12,9 @@ import { describeValue } from '../../base/errors/describe-value.js';
 import { childText, idText, numberText } from './format/record-text.js';
 import type { KnownOutcomes } from './known-outcomes.js';
 import { DONE, SEEN } from './known-tasks.js';
+import { LONG_ROW, SeekableSource } from './seekable-source.js';
 import type { OutcomesByName, StoredOutcome } from './stored-outcomes.js';
 import type { TaskNames } from './task-names.js';
-
-/** A scheduler is opened anew, instead of passing over its tasks, if so many in a row are done. */
-export const LONG_ROW = 1000;
 
 const SILENCE_MS = 10_000;
 const SILENT =
@@ -46,34 +43,21 @@ export interface SourceRun {
 }
 
 /** Gives the pool the tasks that have no outcome: first the child tasks that are left, then those of the scheduler. */
-export class JournalSource implements Source, SourceSink<unknown> {
+export class JournalSource extends SeekableSource implements SourceSink<unknown> {
   private readonly run: SourceRun;
-  private readonly openInner: OpenSource<unknown>;
   private readonly sink: SourceSink<unknown>;
-  private readonly patience: Partial<SourceStartOptions> | undefined;
-  private inner: Source | undefined;
   private known: KnownOutcomes | undefined;
   private children: [number, unknown][] = [];
   private isWanted = false;
   private isRestoring = false;
   private isReady = false;
-  private isClosed = false;
-  private ending: (() => void) | undefined;
   private giveUp: (() => void) | undefined;
   private silence: ReturnType<typeof setTimeout> | undefined;
   private hasWarned = false;
-  /** Number of tasks that the pool has asked for, and number that the scheduler was asked for. */
-  private credits = 0;
-  private asked = 0;
   /** Number of tasks from which those without an outcome are being picked. */
   private picking = 0;
   /** Number of tasks that the pool has got. */
   private index = 0;
-  /** Number of the next task of the scheduler. */
-  private number = 0;
-  /** Number of schedulers in threads of their own that have not stopped. */
-  private threads = 0;
-  private report: ((state: MemberState) => void) | undefined;
   private readonly encoder = new TextEncoder();
   private bytes = new Uint8Array(256);
 
@@ -89,10 +73,9 @@ export class JournalSource implements Source, SourceSink<unknown> {
     sink: SourceSink<unknown>,
     patience: Partial<SourceStartOptions> | undefined,
   ) {
+    super(openInner, patience);
     this.run = run;
-    this.openInner = openInner;
     this.sink = sink;
-    this.patience = patience;
   }
 
   open(): this {
@@ -102,7 +85,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
       this.restore();
     }, this.refuse);
     // A scheduler that pushes is opened at once, so that it loses nothing.
-    if (this.run.id && !this.isClosed) this.inner ??= this.openInner(this, this.patience);
+    if (this.run.id && !this.isClosed) this.inner ??= this.openInner(this);
     return this;
   }
 
@@ -110,27 +93,10 @@ export class JournalSource implements Source, SourceSink<unknown> {
     return this.sink.handovers;
   }
 
-  get dropped(): number {
-    return this.inner?.dropped ?? 0;
-  }
-
-  get isPaged(): boolean | undefined {
-    return this.inner?.isPaged;
-  }
-
-  get released(): Promise<void> | undefined {
-    return this.inner?.released;
-  }
-
-  /** A scheduler in a thread of its own may be opened more than once, and later than this source. */
-  get watch(): Source['watch'] {
+  /** If tasks have ids, the scheduler is opened only once, with this source. */
+  override get watch(): Source['watch'] {
     const { inner } = this;
-    if (this.run.id) return inner?.watch && ((report) => inner.watch?.(report));
-    return (report) => {
-      report('busy');
-      this.report = report;
-      this.reportIfStopped();
-    };
+    return this.run.id ? inner?.watch && ((report) => inner.watch?.(report)) : super.watch;
   }
 
   isSpent(): boolean {
@@ -144,12 +110,8 @@ export class JournalSource implements Source, SourceSink<unknown> {
     else this.restore();
   }
 
-  revokeCredits(): number {
-    this.asked -= this.inner?.revokeCredits?.() ?? 0;
-    // A task that is being passed on needs its credit, and so does one that the scheduler was asked for.
-    const unused = Math.max(0, this.credits - this.asked - this.picking);
-    this.credits -= unused;
-    return unused;
+  override revokeCredits(): number {
+    return super.revokeCredits(this.picking);
   }
 
   /** Tasks that are known by their number are made again by the next run. */
@@ -157,13 +119,11 @@ export class JournalSource implements Source, SourceSink<unknown> {
     return Boolean(this.run.id && this.isReady && !this.isClosed && this.inner?.drain?.());
   }
 
-  close(): void {
+  override close(): void {
     if (this.isClosed) return;
-    this.isClosed = true;
     clearTimeout(this.silence);
     this.giveUp?.();
-    this.inner?.close();
-    this.reportIfStopped();
+    super.close();
   }
 
   next(tasks: unknown[]): void {
@@ -189,7 +149,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
     this.deliver(fresh);
     if (problem) return this.stop(() => this.sink.fail(problem.error));
     const missing = this.run.id ? 0 : (numbers?.nextMissing(this.number) ?? 0);
-    if (missing - this.number > LONG_ROW && !this.run.inOrder?.size && !this.isClosed) this.openAt(missing);
+    if (missing - this.number > LONG_ROW && !this.run.inOrder?.size && !this.isClosed) this.seek(missing, this);
     this.pump();
   }
 
@@ -225,7 +185,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
     this.isReady = true;
     const missing = this.known?.numbers.nextMissing(0) ?? 0;
     // A task whose outcome is delivered again has its place in the order, so it is pulled as well.
-    if (!this.run.id) this.openAt(Math.min(missing, this.run.inOrder?.firstNumber ?? missing));
+    if (!this.run.id) this.seek(Math.min(missing, this.run.inOrder?.firstNumber ?? missing), this);
     this.pump();
   }
 
@@ -247,10 +207,7 @@ export class JournalSource implements Source, SourceSink<unknown> {
     }
     if (this.isClosed || (isTurnOfChildren && this.children.length > 0)) return;
     if (this.ending) return this.stop(this.ending);
-    const missing = this.credits - this.asked;
-    if (missing <= 0 || !this.inner) return;
-    this.asked += missing;
-    this.inner.request(missing);
+    this.ask();
   }
 
   private deliver(tasks: unknown[]): void {
@@ -258,36 +215,6 @@ export class JournalSource implements Source, SourceSink<unknown> {
     this.credits -= tasks.length;
     this.index += tasks.length;
     this.sink.next(tasks);
-  }
-
-  /** Ends the source, once. */
-  private stop(tell: () => void): void {
-    if (this.isClosed) return;
-    this.close();
-    tell();
-  }
-
-  /** Opens the scheduler at the task with this number. */
-  private openAt(number: number): void {
-    const before = this.inner;
-    this.inner = undefined;
-    before?.close();
-    this.number = number;
-    this.asked = 0;
-    const inner = this.openInner(this, this.patience, number);
-    this.inner = inner;
-    if (this.isClosed) inner.close();
-    if (!inner.watch) return;
-    this.threads++;
-    inner.watch((state) => {
-      if (state !== 'stopped' && state !== 'lost') return;
-      this.threads--;
-      this.reportIfStopped();
-    });
-  }
-
-  private reportIfStopped(): void {
-    if (this.isClosed && this.threads === 0) this.report?.('stopped');
   }
 
   /** Adds the tasks that have no outcome to `fresh`. @throws JournalError: a name is wrong */

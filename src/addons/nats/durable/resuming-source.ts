@@ -1,8 +1,7 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
-import type { MemberState } from '../../../base/contract/quorum.js';
-import type { OpenSource, Restored, Source, SourceSink, SourceStartOptions } from '../../../base/contract/source.js';
+import type { OpenSource, Restored, SourceSink, SourceStartOptions } from '../../../base/contract/source.js';
 import { SourceError } from '../../../base/errors/error-classes.js';
-import { LONG_ROW } from '../../journal/journal-source.js';
+import { LONG_ROW, SeekableSource } from '../../journal/seekable-source.js';
 import type { TaskName } from '../protocol/messages.js';
 import type { RunLedger } from './run-ledger.js';
 
@@ -27,11 +26,8 @@ export interface ResumingSourceConfig {
 }
 
 /** Gives the pool the open tasks of a run, children included, in the order in which they were first queued. */
-export class ResumingSource implements Source {
-  /** Number of the next task of the scheduler. */
-  number = 0;
+export class ResumingSource extends SeekableSource {
   private readonly config: ResumingSourceConfig;
-  private inner: Source | undefined;
   private openings = 0;
   private isStarted = false;
   private past: Resumption | undefined;
@@ -39,32 +35,13 @@ export class ResumingSource implements Source {
   private readonly line = new ArrayQueue<readonly [TaskName, unknown]>();
   /** Running tasks that others have passed. */
   private readonly aside = new Map<TaskName, unknown>();
-  /** Tasks that the pool has asked for, and those that the scheduler was asked for. */
-  private credits = 0;
-  private asked = 0;
-  private ending: (() => void) | undefined;
   private caughtUp: (() => void) | undefined;
-  private isClosed = false;
   private wasSpent = false;
   private isPumping = false;
-  /** Schedulers in threads of their own that have not stopped. */
-  private threads = 0;
-  private report: ((state: MemberState) => void) | undefined;
 
   constructor(config: ResumingSourceConfig) {
+    super(config.open, config.patience);
     this.config = config;
-  }
-
-  get dropped(): number {
-    return this.inner?.dropped ?? 0;
-  }
-
-  get isPaged(): boolean | undefined {
-    return this.inner?.isPaged;
-  }
-
-  get released(): Promise<void> | undefined {
-    return this.inner?.released;
   }
 
   /** Opens the scheduler. It is asked for nothing before `start`. */
@@ -76,22 +53,11 @@ export class ResumingSource implements Source {
       this.pump();
     };
     const endWith = (ending: () => void): void => ifCurrent(() => Object.assign(this, { ending }));
-    const { open, sink, patience } = this.config;
-    this.inner?.close();
-    Object.assign(this, { inner: undefined, number, asked: 0 });
-    const intake: SourceSink<unknown> = {
+    this.seek(number, {
       next: (tasks) => ifCurrent(() => this.received(tasks)),
       end: () => endWith(() => this.end()),
-      fail: (error) => endWith(() => sink.fail(error)),
-    };
-    const inner = open(intake, patience, number);
-    this.inner = inner;
-    if (inner.watch) this.threads++;
-    inner.watch?.((state) => {
-      if (state === 'stopped' || state === 'lost') this.threads--;
-      this.reportIfStopped();
+      fail: (error) => endWith(() => this.config.sink.fail(error)),
     });
-    if (this.isClosed) inner.close();
   }
 
   /** Begins to pass tasks on. A new run has no `past`. */
@@ -110,12 +76,6 @@ export class ResumingSource implements Source {
     else this.pump();
   }
 
-  watch(report: (state: MemberState) => void): void {
-    report('busy');
-    this.report = report;
-    this.reportIfStopped();
-  }
-
   isSpent(): boolean {
     // An iterator can be asked only once.
     this.wasSpent ||=
@@ -126,20 +86,6 @@ export class ResumingSource implements Source {
   request(count: number): void {
     this.credits += count;
     this.pump();
-  }
-
-  revokeCredits(): number {
-    this.asked -= this.inner?.revokeCredits?.() ?? 0;
-    const unused = Math.max(0, this.credits - this.asked);
-    this.credits -= unused;
-    return unused;
-  }
-
-  close(): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    this.inner?.close();
-    this.reportIfStopped();
   }
 
   /** Passes on what can be, and asks the scheduler for more. */
@@ -154,17 +100,7 @@ export class ResumingSource implements Source {
       this.caughtUp = undefined;
       return caughtUp();
     }
-    const missing = this.credits - this.asked - this.line.size;
-    if (missing <= 0 || ending || !this.inner) return;
-    this.asked += missing;
-    this.inner.request(missing);
-  }
-
-  /** Ends the source, once. */
-  stop(tell: () => void): void {
-    if (this.isClosed) return;
-    this.close();
-    tell();
+    this.ask(this.line.size);
   }
 
   private end(): void {
@@ -231,9 +167,5 @@ export class ResumingSource implements Source {
     if (tasks.length === 0) return;
     this.credits = Math.max(0, this.credits - tasks.length);
     this.config.sink.next(tasks);
-  }
-
-  private reportIfStopped(): void {
-    if (this.isClosed && this.threads === 0) this.report?.('stopped');
   }
 }
