@@ -4,7 +4,8 @@ import type { CheckedSolveOptions, MakeSink, ResultConsumer, ResultSink, SinkEve
 import { LineWriter } from './format/line-writer.js';
 import { attemptText, failureText } from './format/record-text.js';
 import { toText } from './format/value-text.js';
-import { processReceipts, Receipt, type SeveralResults, type TakenOutcomes } from './taken-outcomes.js';
+import { processReceipts } from './process-receipts.js';
+import { Receipt, type SeveralResults, type TakenOutcomes } from './taken-outcomes.js';
 import type { TaskNames } from './task-names.js';
 
 /** What the sink needs of the run that it belongs to. */
@@ -55,7 +56,7 @@ export class JournalSink implements ResultSink {
     const { options } = run;
     this.run = run;
     this.events = events;
-    const processResult = options.processResult && processReceipts(options.processResult as never);
+    const processResult = options.processResult && processReceipts(options.processResult);
     this.inner = make(run.taken.target(target), { ...options, processResult } as typeof options, {
       consumed: (count) => events.consumed(count),
       waiting: (count) => events.waiting(count),

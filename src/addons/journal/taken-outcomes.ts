@@ -1,9 +1,8 @@
-import { isThenable } from '../../base/interop/is-thenable.js';
 import type { ResultConsumer } from '../../pool/extension.js';
 
 /** A result on its way to the consumer, with the place of its outcome in the journal. */
 export class Receipt {
-  readonly value: unknown;
+  value: unknown;
   readonly outcome: number | SeveralResults;
 
   constructor(value: unknown, outcome: number | SeveralResults) {
@@ -192,13 +191,3 @@ export class TakenOutcomes {
     };
   }
 }
-
-/** Lets `processResult` see the result instead of its receipt. A result counts as taken when it was processed. */
-export const processReceipts =
-  (process: (result: never, task: never) => unknown) =>
-  (given: unknown, task: unknown): unknown => {
-    const { value, outcome } = given as Receipt;
-    const processed = process(value as never, task as never);
-    if (!isThenable(processed)) return new Receipt(processed, outcome);
-    return Promise.resolve(processed).then((result) => new Receipt(result, outcome));
-  };

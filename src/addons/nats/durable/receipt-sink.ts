@@ -1,7 +1,7 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Task, WorkerId } from '../../../base/contract/task.js';
-import { isThenable } from '../../../base/interop/is-thenable.js';
 import type { Consumer, MakeSink, ResultSink, SinkEvents } from '../../../pool/extension.js';
+import { processReceipts } from '../../journal/process-receipts.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import type { Pin, Pins } from './pins.js';
 
@@ -71,7 +71,9 @@ export class ReceiptSink implements ResultSink {
         consumer.next((receipt as Receipt).value);
       },
     };
-    const processResult = options.processResult && processReceipt(options.processResult, isLeft);
+    const process = options.processResult && processReceipts(options.processResult);
+    const processResult =
+      process && ((receipt: unknown, task: unknown) => (isLeft(receipt as Receipt) ? receipt : process(receipt, task)));
     this.inner = make({ wanted: 'values', consumer: unwrapping }, { ...options, processResult }, events);
     this.timed = this.inner.timed;
   }
@@ -177,13 +179,3 @@ export class ReceiptSink implements ResultSink {
     journal.taken(task, end.outcome);
   }
 }
-
-const processReceipt =
-  (process: (result: unknown, task: unknown) => unknown, isLeft: (receipt: Receipt) => boolean) =>
-  (given: unknown, task: unknown): unknown => {
-    const receipt = given as Receipt;
-    if (isLeft(receipt)) return receipt;
-    const processed = process(receipt.value, task);
-    const withValue = (value: unknown): Receipt => Object.assign(receipt, { value });
-    return isThenable(processed) ? Promise.resolve(processed).then(withValue) : withValue(processed);
-  };
