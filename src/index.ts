@@ -29,6 +29,7 @@ export type {
   ResourceLimits,
   Retry,
   SolveOptions,
+  TaskOptions,
   WorkerPoolOptions,
 } from './base/contract/pool-options.js';
 export type {
@@ -88,7 +89,7 @@ export { type DrainOnSignalsOptions, drainOnSignals } from './pool/api/drain-on-
 export { type MapAsyncContext, type MapAsyncOptions, mapAsync } from './pool/api/map-async.js';
 export type { NamedPool, NamedSolveOptions } from './pool/api/named-pool.js';
 export { openPool } from './pool/api/open-pool.js';
-export type { HasCrew, Pool, ProfileOptions, TaskOptions } from './pool/api/pool.js';
+export type { HasCrew, Pool, ProfileOptions } from './pool/api/pool.js';
 export { type PullFromOptions, pullFrom } from './pool/api/pull-from.js';
 export { sharedPool } from './pool/api/shared-pool.js';
 export { solveWith } from './pool/api/solve-with.js';

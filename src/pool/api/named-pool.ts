@@ -1,9 +1,9 @@
 import type { SolverResult, SolverTask, WithSolver } from '../../base/contract/named-solvers.js';
 import type { Outcome } from '../../base/contract/outcome.js';
-import type { PayloadOptions, SolveOptions } from '../../base/contract/pool-options.js';
+import type { PayloadOptions, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { PausableObservable } from '../streams/pausable-observable.js';
-import type { Pool, TaskOptions } from './pool.js';
+import type { Pool } from './pool.js';
 
 /**
  * The type of a `Pool` whose worker file calls `exposeSolvers`. Each call and each stream names its solver, and has the

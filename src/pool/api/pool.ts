@@ -5,11 +5,10 @@ import { captureContext } from '#platform';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type { Outcome } from '../../base/contract/outcome.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
-import type { PayloadOptions, Retry, SolveOptions } from '../../base/contract/pool-options.js';
+import type { PayloadOptions, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
-import type { TransferList } from '../../base/contract/transfer-list.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { checkAll, milliseconds, or, type Rules, whole } from '../../platform/option-rules.js';
 import { takesTasks } from '../../quorum/pool-phase.js';
@@ -22,75 +21,6 @@ import type { Streams } from '../streams/result-streams.js';
 import { inOwnContext } from '../subscriber-context.js';
 import { callsByName } from './calls-by-name.js';
 import { type CloseOptions, cancelsWaiting } from './close-options.js';
-
-/**
- * Options of one task.
- *
- * @typeParam T - task.
- */
-export interface TaskOptions<T = unknown> {
-  /**
-   * Name of the solver. Required if the worker file calls `exposeSolvers`, refused otherwise. If it is missing or
-   * unknown, `run` rejects with an `OptionError`: at once, or when the first worker has started.
-   */
-  readonly solver?: string | undefined;
-  /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. */
-  readonly signal?: AbortSignal | undefined;
-  /**
-   * Objects of the task that are moved to the worker instead of being copied. Buffers below 128 KiB are copied all the
-   * same. A task that has moved something has one attempt: see `SolveOptions.transferTask`.
-   */
-  readonly transfer?: TransferList | undefined;
-  /**
-   * Maximum running time of an attempt in milliseconds, above 0. After that it fails with a `TaskTimeoutError`. The
-   * time in the queue does not count. Works like `SolveOptions.timeout`. Default: no limit.
-   */
-  readonly timeout?: number | undefined;
-  /**
-   * Whether and how the task is retried if it fails. `run` rejects with the error of the last attempt, or with what
-   * `delay` or `when` throws. Works like `SolveOptions.retry`. Default: it is not retried.
-   */
-  readonly retry?: Retry<T> | undefined;
-  /**
-   * Calls of one solver with the same key start in order, within the limits of `OpenPoolOptions.perKey`: by default one at
-   * a time. Any value but a function, compared as in a `Map`. Tasks of streams and child tasks do not count. Default: no limit.
-   */
-  readonly key?: unknown;
-  /**
-   * The task prefers the worker that had this value last, for up to `OpenPoolOptions.patience` ms. Works like
-   * `SolveOptions.affinity`. Default: any worker.
-   */
-  readonly affinity?: unknown;
-  /**
-   * If a task of the same solver with this id has no outcome yet, only one of them is executed, and both get its outcome.
-   * `signal` cancels only this call: its task goes on while a duplicate waits.
-   * Works like `SolveOptions.id` without a journal. Default: the task is always executed.
-   *
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/duplicates.ts}
-   */
-  readonly id?: string | undefined;
-  /**
-   * A finite number. Of the waiting calls of a solver, those with a higher priority run first. One level is worth one
-   * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
-   */
-  readonly priority?: number | undefined;
-  /**
-   * Milliseconds before the task may start, from 0. Meanwhile it counts as queued and against `maxQueue`, and `close`
-   * waits for it. Its `key`, `id` and `priority` apply once the delay is over. Default 0.
-   *
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/urgent-and-later.ts}
-   */
-  readonly delay?: number | undefined;
-  /** The label of the hosts that may run the task. Works like `SolveOptions.on`. Default: any host. */
-  readonly on?: string | undefined;
-  /**
-   * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error. Of calls
-   * with the same `id`, only the one that is executed gets reports. Default: reports are dropped.
-   */
-  readonly onProgress?: { receive(value: unknown): void }['receive'] | undefined;
-}
 
 /** Options of `Pool.profile`. */
 export interface ProfileOptions {
