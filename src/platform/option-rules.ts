@@ -8,9 +8,12 @@ export type Rule<V> = (given: unknown, option: string) => V;
 /** One rule for each option. Options without a rule are unknown. */
 export type Rules<O> = { readonly [K in keyof O]: Rule<O[K]> };
 
-/** `O` with every option present. Options in `Unset` may be `undefined`; all others have their default. */
-export type Checked<O, Unset extends keyof O> = {
-  readonly [K in keyof O]-?: K extends Unset ? O[K] | undefined : Exclude<O[K], undefined>;
+/**
+ * `O` with every option present. Those in `Defaulted` have a value, and the others may be `undefined`. `Rules` of this
+ * type compile only if each option has a rule, and each one in `Defaulted` a default.
+ */
+export type Checked<O, Defaulted extends keyof O> = {
+  readonly [K in keyof Required<O>]: K extends Defaulted ? Exclude<O[K], undefined> : O[K];
 };
 
 /** The error for an invalid value: `size must be a whole number from 1: got -1`. */
@@ -26,10 +29,13 @@ export const need =
   };
 
 /** Returns `fallback` if the option is `undefined`; otherwise applies `rule`. */
-export const or =
-  <V, D = undefined>(rule: Rule<V>, fallback?: D): Rule<V | D> =>
+export const or: {
+  <V>(rule: Rule<V>): Rule<V | undefined>;
+  <V, D>(rule: Rule<V>, fallback: D): Rule<V | D>;
+} =
+  (rule: Rule<unknown>, fallback?: unknown): Rule<unknown> =>
   (given, option) =>
-    given === undefined ? (fallback as D) : rule(given, option);
+    given === undefined ? fallback : rule(given, option);
 
 /** One of these words. */
 export const oneOf = <V extends string>(...words: V[]): Rule<V> =>

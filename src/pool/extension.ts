@@ -50,8 +50,8 @@ export {
   checkTaskOptions,
   schedulerRule,
 } from './options/check-options.js';
-export { poolRules } from './options/pool-option-rules.js';
-export { limitRules, routingRules } from './options/routing-option-rules.js';
+export { callRules, poolRules } from './options/pool-option-rules.js';
+export { limitRules } from './options/routing-option-rules.js';
 export { checkCombination, label, solveRules } from './options/solve-option-rules.js';
 export { checkWindowLimits, fitToWindows } from './options/window-option-rules.js';
 export type { PoolEngine } from './pool-engine.js';

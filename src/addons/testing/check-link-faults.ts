@@ -13,7 +13,7 @@ import {
 const oneOf = <V extends string>(...values: V[]): Rule<V> =>
   need(values.map((value) => `"${value}"`).join(' or '), (given) => values.includes(given));
 
-const fields = nested<Checked<LinkFault, 'ms' | 'worker'>>({
+const fields = nested<Checked<LinkFault, never>>({
   frame: whole(1),
   direction: oneOf('to-worker', 'from-worker'),
   do: oneOf('lose', 'delay', 'duplicate', 'crash'),

@@ -2,30 +2,19 @@ import type {
   OpenPoolOptions,
   PoolOptions,
   SolveOptions,
+  TaskOptions,
   WorkerPoolOptions,
 } from '../../base/contract/pool-options.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
-import {
-  callable,
-  checkAll,
-  need,
-  nonNegativeMs,
-  or,
-  type Rule,
-  type Rules,
-  reading,
-  text,
-  whole,
-} from '../../platform/option-rules.js';
-import { type CheckedPoolOptions, poolRules } from './pool-option-rules.js';
-import { routingRules } from './routing-option-rules.js';
+import { checkAll, type Rule, type Rules, reading } from '../../platform/option-rules.js';
+import { type CheckedPoolOptions, callRules, poolRules } from './pool-option-rules.js';
 import {
   type CheckedSolveOptions,
   type CheckedTaskOptions,
   checkCombination,
-  label,
+  commonTaskRules,
   solveRules,
   taskRules,
 } from './solve-option-rules.js';
@@ -55,7 +44,7 @@ export function checkOpenPoolOptions(
   options: OpenPoolOptions | undefined,
   defaults: { size: number },
 ): CheckedPoolOptions {
-  return checkAll(options, { ...poolRules(defaults), maxQueue: or<number>(whole(0)), ...routingRules() });
+  return checkAll(options, { ...poolRules(defaults), ...callRules() });
 }
 
 /**
@@ -91,18 +80,8 @@ const OF_RESULTS = [
   ['onOutcome', 'it emits what that would get'],
 ] as const;
 
-const TASK_RULES = /* @__PURE__ */ taskRules<never>();
-const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
-const ALL_TASK_RULES = /* @__PURE__ */ (() => ({
-  ...TASK_RULES,
-  key: value,
-  affinity: value,
-  id: or(text),
-  priority: or(need('a finite number', Number.isFinite)),
-  delay: or(nonNegativeMs),
-  on: or(label),
-  onProgress: or(callable()),
-}))();
+const TASK_RULES = /* @__PURE__ */ commonTaskRules();
+const ALL_TASK_RULES = /* @__PURE__ */ taskRules();
 
 /** Each rule costs time in every call, so calls with only the common options are spared the others. */
 function rulesOfCall(options: object | undefined): typeof TASK_RULES {
@@ -117,9 +96,7 @@ function rulesOfCall(options: object | undefined): typeof TASK_RULES {
  * @param options - `undefined` means all defaults
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
-export function checkTaskOptions<T>(
-  options?: { [K in keyof CheckedTaskOptions]?: CheckedTaskOptions<T>[K] | undefined },
-): CheckedTaskOptions<T> {
+export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOptions<T> {
   return checkAll(options, reading('options', options, () => rulesOfCall(options)) as Rules<CheckedTaskOptions<T>>);
 }
 

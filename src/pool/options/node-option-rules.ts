@@ -19,7 +19,7 @@ import {
 /** The options that have an effect only in Node, Bun and Deno, with their defaults. */
 export type CheckedNodeOptions = Checked<
   Pick<PoolOptions, 'lingerTimeout' | 'isolation' | 'resourceLimits' | 'execArgv' | 'cwd' | 'logs'>,
-  'resourceLimits' | 'execArgv' | 'cwd'
+  'lingerTimeout' | 'isolation' | 'logs'
 > & { readonly env: Readonly<Record<string, string>> | undefined };
 
 const stack: Rule<number | undefined> = or(

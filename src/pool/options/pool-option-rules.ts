@@ -1,6 +1,6 @@
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment } from '#platform';
-import type { PoolOptions, Rate, Recycle } from '../../base/contract/pool-options.js';
+import type { OpenPoolOptions, PoolOptions, Rate, Recycle } from '../../base/contract/pool-options.js';
 import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
 import {
   byteCount,
@@ -21,13 +21,15 @@ import {
   whole,
 } from '../../platform/option-rules.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
-import type { RoutingOptions } from './routing-option-rules.js';
+import { type RoutingOptions, routingRules } from './routing-option-rules.js';
 import { type CheckedWindow, windowRule } from './window-option-rules.js';
+
+type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'grace';
 
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
   Omit<PoolOptions, 'size' | 'recycle' | 'window' | keyof CheckedNodeOptions>,
-  'queueBytes' | 'rate' | 'setupData'
+  'spareWorkers' | 'concurrency' | 'queueCapacity' | 'batch' | 'name' | 'checkClones' | Times
 > &
   RoutingOptions &
   CheckedNodeOptions & {
@@ -35,7 +37,7 @@ export type CheckedPoolOptions = Checked<
     readonly maxQueue?: number | undefined;
     readonly window: CheckedWindow | undefined;
     readonly size: { readonly min: number; readonly max: number };
-    readonly recycle: Checked<Recycle, Exclude<keyof Recycle, 'overlap'>>;
+    readonly recycle: Checked<Recycle, 'overlap'>;
   };
 
 const range = nested({ min: whole(0), max: whole(1) });
@@ -87,4 +89,10 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   name: or(text, 'rearguard'),
   setupData: (given) => given,
   checkClones: (given, option) => (given === undefined ? isDevelopment() : flag(given, option)),
+});
+
+/** The rules for what an open pool has beyond that: the limits of its calls. */
+export const callRules = (): Rules<Checked<Omit<OpenPoolOptions, keyof PoolOptions>, never>> => ({
+  maxQueue: or(whole(0)),
+  ...routingRules(),
 });

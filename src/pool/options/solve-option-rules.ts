@@ -1,6 +1,5 @@
-import type { Rerun, Retry, SolveOptions } from '../../base/contract/pool-options.js';
+import type { Rerun, Retry, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
 import type { Overflow } from '../../base/contract/source.js';
-import type { TransferList } from '../../base/contract/transfer-list.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import {
   byteCount,
@@ -12,6 +11,7 @@ import {
   milliseconds,
   need,
   nested,
+  nonNegativeMs,
   oneOf,
   or,
   type Rule,
@@ -25,26 +25,7 @@ import { checkRouting, routingRules } from './routing-option-rules.js';
 /** `SolveOptions` with their defaults. */
 export type CheckedSolveOptions<T, R> = Checked<
   Omit<SolveOptions<T, R>, 'overflow'>,
-  | 'solver'
-  | 'deadLetters'
-  | 'key'
-  | 'perKey'
-  | 'affinity'
-  | 'patience'
-  | 'priority'
-  | 'processResult'
-  | 'transferTask'
-  | 'signal'
-  | 'timeout'
-  | 'retry'
-  | 'total'
-  | 'journal'
-  | 'id'
-  | 'on'
-  | 'onProgress'
-  | 'onDropped'
-  | 'onOutcome'
-  | 'payload'
+  'resultCapacity' | 'resultBytes' | 'maxAttempts' | 'ordered' | 'processConcurrency' | 'rerun'
 > & {
   /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
   readonly growsWithSlots?: boolean | undefined;
@@ -143,20 +124,16 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
 });
 
 /** Options of one task, with their defaults. */
-export interface CheckedTaskOptions<T = unknown> {
-  readonly solver: string | undefined;
-  readonly signal: AbortSignal | undefined;
-  readonly transfer: TransferList;
-  readonly timeout: number | undefined;
-  readonly retry: Retry<T> | undefined;
-}
+export type CheckedTaskOptions<T = unknown> = Checked<TaskOptions<T>, 'transfer'>;
 
-/** The rules for the options of one task. */
-export const taskRules = <T>(): Rules<CheckedTaskOptions<T>> => ({
+type CommonTaskOption = 'solver' | 'signal' | 'timeout' | 'retry' | 'transfer';
+
+/** The rules for the options that most calls get by with. */
+export const commonTaskRules = (): Rules<Pick<CheckedTaskOptions, CommonTaskOption>> => ({
   solver: or(text),
   signal: or(abortSignal),
   timeout: or(milliseconds),
-  retry: or(retry<T>()),
+  retry: or(retry()),
   transfer: or(
     need(
       'an array of what can be transferred',
@@ -164,4 +141,19 @@ export const taskRules = <T>(): Rules<CheckedTaskOptions<T>> => ({
     ),
     [],
   ),
+});
+
+const value = (): Rule<unknown> =>
+  need('a value, as only streams take a function', (given) => typeof given !== 'function');
+
+/** The rules for all options of one task. */
+export const taskRules = (): Rules<CheckedTaskOptions> => ({
+  ...commonTaskRules(),
+  key: value(),
+  affinity: value(),
+  id: or(text),
+  priority: or(need('a finite number', Number.isFinite)),
+  delay: or(nonNegativeMs),
+  on: or(label),
+  onProgress: or(callable()),
 });

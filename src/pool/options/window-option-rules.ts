@@ -13,7 +13,7 @@ import {
 } from '../../platform/option-rules.js';
 
 /** `WindowOptions` with their defaults. */
-export type CheckedWindow = Checked<WindowOptions, 'by'>;
+export type CheckedWindow = Checked<WindowOptions, 'withinMs'>;
 
 /** The checked options of a pool that say how many tasks its workers take. */
 export interface CrewLimits {

@@ -139,7 +139,7 @@ function urlOf({ address, port }: AddressInfo): string {
   return `http://${address.includes(':') ? `[${address}]` : address}:${port}/`;
 }
 
-const RULES: Rules<Checked<BoardOptions, 'name'>> = {
+const RULES: Rules<Checked<BoardOptions, 'port' | 'address'>> = {
   port: need('a whole number from 0 to 65535', (given) => isWhole(given, 0) && given <= 65_535),
   // With an empty address, Node listens on all.
   address: or(

@@ -16,6 +16,7 @@ import {
   type CheckedPoolOptions,
   type CheckedSolveOptions,
   type CheckedWorker,
+  callRules,
   checkCombination,
   checkPoolOptions,
   checkWindowLimits,
@@ -23,7 +24,6 @@ import {
   fitToWindows,
   label,
   poolRules,
-  routingRules,
   schedulerRule,
   solveRules,
 } from '../../../pool/extension.js';
@@ -118,8 +118,6 @@ const runRules = (): Rules<RunOptions> => ({
   storageTimeout: or(milliseconds, 30_000),
 });
 
-const openRules = () => ({ maxQueue: or(whole(0)), ...routingRules() });
-
 function hostRules(defaults: { size: number } = { size: 1 }, allowedProtocols: readonly string[] = []) {
   const { batch, grace, queueBytes, queueCapacity, rate, window, spareWorkers, ...ofWorkers } = poolRules(defaults);
   return {
@@ -169,7 +167,7 @@ export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): Checked
   const checked = checkController<RunOptions & CheckedSolveOptions<unknown, unknown>>(
     given,
     { ...runRules(), ...solveRules() },
-    [openRules(), 'limits calls: give it to openNatsPool'],
+    [callRules(), 'limits calls: give it to openNatsPool'],
     [{ outcomes: true }, 'is a method: use openNatsPool(…).outcomes(tasks), or the option deadLetters'],
   );
   refuseBrokerOptions(checked, 'natsPool', 'Give it to a stream of openNatsPool');
@@ -183,7 +181,7 @@ export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): Checked
 export const checkOpenNatsPool = (given: unknown): CheckedController =>
   checkController(
     given,
-    openRules(),
+    callRules(),
     [solveRules(), 'belongs to a stream or a call: give it to solve() or run()'],
     [runRules(), 'belongs to a run that is stored: give it to natsPool'],
   );
@@ -199,7 +197,7 @@ export function checkHost(
   defaults: { size: number },
   allowedProtocols: readonly string[],
 ): CheckedHost {
-  const ofControllers = { ...controllerRules(), ...runRules(), ...openRules(), ...solveRules() };
+  const ofControllers = { ...controllerRules(), ...runRules(), ...callRules(), ...solveRules() };
   const advice = 'belongs to the controller: give it to natsPool or openNatsPool';
   const rules = hostRules(defaults, allowedProtocols) as unknown as Rules<CheckedHost>;
   const checked = checkOrPoint(given, rules, [ofControllers, advice]);
