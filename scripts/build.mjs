@@ -92,7 +92,7 @@ const PACKAGE = [
       // A program starts faster with a few files. The first group is what a command needs to print its help.
       codeSplitting: {
         groups: [
-          { name: 'base', test: /[\\/](error-classes|option-hints)\.ts$/ },
+          { name: 'base', test: /[\\/](error-classes|closest-name)\.ts$/ },
           { name: 'pool', test: /src[\\/]index\.ts$/ },
           { name: 'report-page', test: /dist[\\/]report[\\/]page\.js$/ },
         ],

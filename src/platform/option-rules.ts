@@ -1,4 +1,4 @@
-import { closestName, optionHint } from '#platform';
+import { closestName } from '#platform';
 import { classNameOf, describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
 
@@ -15,6 +15,9 @@ export type Rules<O> = { readonly [K in keyof O]: Rule<O[K]> };
 export type Checked<O, Defaulted extends keyof O> = {
   readonly [K in keyof Required<O>]: K extends Defaulted ? Exclude<O[K], undefined> : O[K];
 };
+
+/** Returns advice about an unknown option, if it has any. `near` is an allowed option that was probably misspelt. */
+export type Hint = (name: string, allowed: readonly string[], near?: string) => string | undefined;
 
 /** The error for an invalid value: `size must be a whole number from 1: got -1`. */
 export const refusal = (option: string, given: unknown, wanted: string): OptionError =>
@@ -95,12 +98,11 @@ export function reading<V>(option: string, given: unknown, check: () => V): V {
   }
 }
 
-function unknownOption(name: string, given: unknown, prefix: string, allowed: string[]): OptionError {
+function unknownOption(name: string, given: unknown, prefix: string, allowed: string[], hint?: Hint): OptionError {
   const near = closestName(name, allowed);
-  const moved = prefix === '' ? optionHint(name, allowed, near) : undefined;
   const known = near === undefined ? `allowed are ${allowed.join(', ')}` : `did you mean "${prefix}${near}"?`;
-  const hint = moved ?? known;
-  return new OptionError(prefix + name, given, `unknown option ${describeValue(prefix + name)}: ${hint}`);
+  const advice = hint?.(name, allowed, near) ?? known;
+  return new OptionError(prefix + name, given, `unknown option ${describeValue(prefix + name)}: ${advice}`);
 }
 
 /** Whether this is an object of a class that has none of these options: an AbortSignal, for example. A Map has a `size`, but it is no option. */
@@ -115,13 +117,13 @@ const isForeign = (given: object, allowed: string[]): boolean =>
  * @param prefix - precedes the names of its options in messages, such as `size.`
  * @throws OptionError: not an object of options, an unknown name, an invalid value, or a value that cannot be read
  */
-export function checkAll<O>(given: unknown, rules: Rules<O>, option = 'options', prefix = ''): O {
+export function checkAll<O>(given: unknown, rules: Rules<O>, hint?: Hint, option = 'options', prefix = ''): O {
   return reading(option, given, () => {
     const options = given === undefined ? {} : given;
     if (!isRecord(options)) throw refusal(option, given, 'an object');
     const allowed = Object.keys(rules);
     for (const name of Object.keys(options)) {
-      if (!allowed.includes(name)) throw unknownOption(name, Reflect.get(options, name), prefix, allowed);
+      if (!allowed.includes(name)) throw unknownOption(name, Reflect.get(options, name), prefix, allowed, hint);
     }
     if (isForeign(options, allowed)) {
       throw refusal(option, given, `an object with any of ${allowed.join(', ')}`);
@@ -138,4 +140,4 @@ export function checkAll<O>(given: unknown, rules: Rules<O>, option = 'options',
 export const nested =
   <O>(rules: Rules<O>): Rule<O> =>
   (given, option) =>
-    checkAll(given, rules, option, `${option}.`);
+    checkAll(given, rules, undefined, option, `${option}.`);

@@ -50,6 +50,7 @@ export {
   checkTaskOptions,
   schedulerRule,
 } from './options/check-options.js';
+export { optionHint } from './options/option-hints.js';
 export { callRules, poolRules } from './options/pool-option-rules.js';
 export { limitRules } from './options/routing-option-rules.js';
 export { checkCombination, label, solveRules } from './options/solve-option-rules.js';

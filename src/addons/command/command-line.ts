@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { closestName } from '../../platform/node/option-hints.js';
+import { closestName } from '../../platform/node/closest-name.js';
 
 /** The command line is wrong. */
 export class UsageError extends Error {}

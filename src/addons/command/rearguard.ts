@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import process from 'node:process';
-import { closestName } from '../../platform/node/option-hints.js';
+import { closestName } from '../../platform/node/closest-name.js';
 import { packageVersion } from './command-line.js';
 
 const HELP = `rearguard COMMAND

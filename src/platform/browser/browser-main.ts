@@ -2,11 +2,11 @@ import type { LeaseId } from '../../base/contract/task.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import { nextTurn } from '../next-turn.js';
+import type { closestName as nearestInNode } from '../node/closest-name.js';
 import type { drainOn as drainOnInNode } from '../node/drain-on-signal.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
-import type { closestName as nearestInNode, optionHint as optionHintInNode } from '../node/option-hints.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
 import type {
@@ -238,9 +238,6 @@ export const expectUncaught =
 
 /** Suggests no names, so that pages do not load code that only helps with typing errors. */
 export const closestName: typeof nearestInNode = () => undefined;
-
-/** Gives no hints, for the same reason. */
-export const optionHint: typeof optionHintInNode = () => undefined;
 
 /** Refuses no option: those that browsers do not have are ignored, so that one program can run everywhere. */
 export const whyUnsupported: typeof whyUnsupportedInNode = () => undefined;

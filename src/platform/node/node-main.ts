@@ -47,13 +47,13 @@ export const afterPendingEvents = (then: () => void): void => {
 export const afterThreadPoolWork = (then: () => void): void => stat('.', () => then());
 
 export { clockOrigin } from './clock-origin.js';
+export { closestName } from './closest-name.js';
 export { fileVersion } from './compiled-file.js';
 export { createSpinWait } from './create-spin-wait.js';
 export { drainOn } from './drain-on-signal.js';
 export { warnOfLowerLimit } from './inspector/heap-limit.js';
 export { lingeringThreads } from './lingering-threads.js';
 export { openLogs } from './logs/worker-logs.js';
-export { closestName, optionHint } from './option-hints.js';
 export { signals } from './process-signals.js';
 export { warn, warnOnce } from './process-warnings.js';
 export { whyUnsupported } from './unsupported-options.js';

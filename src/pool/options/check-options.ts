@@ -1,3 +1,4 @@
+import { optionHint } from '#option-hints';
 import type {
   OpenPoolOptions,
   PoolOptions,
@@ -36,7 +37,7 @@ export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkPoolOptions(options: PoolOptions | undefined, defaults: { size: number }): CheckedPoolOptions {
-  return checkAll(options, poolRules(defaults));
+  return checkAll(options, poolRules(defaults), optionHint);
 }
 
 /** Checks the options of `openPool`: those of a pool, and how many calls may wait. Works like `checkPoolOptions`. */
@@ -44,7 +45,7 @@ export function checkOpenPoolOptions(
   options: OpenPoolOptions | undefined,
   defaults: { size: number },
 ): CheckedPoolOptions {
-  return checkAll(options, { ...poolRules(defaults), ...callRules() });
+  return checkAll(options, { ...poolRules(defaults), ...callRules() }, optionHint);
 }
 
 /**
@@ -54,7 +55,7 @@ export function checkOpenPoolOptions(
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSolveOptions<T, R> {
-  return checkCombination(checkAll(options, solveRules<T, R>()));
+  return checkCombination(checkAll(options, solveRules<T, R>(), optionHint));
 }
 
 /**
@@ -97,7 +98,8 @@ function rulesOfCall(options: object | undefined): typeof TASK_RULES {
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOptions<T> {
-  return checkAll(options, reading('options', options, () => rulesOfCall(options)) as Rules<CheckedTaskOptions<T>>);
+  const rules = reading('options', options, () => rulesOfCall(options));
+  return checkAll(options, rules as Rules<CheckedTaskOptions<T>>, optionHint);
 }
 
 /**
@@ -113,12 +115,13 @@ export function checkWorkerPoolOptions<T, R>(
   defaults: { size: number },
   allowedProtocols: readonly string[],
 ): CheckedWorkerPoolOptions<T, R> {
-  const checked = checkAll<CheckedWorkerPoolOptions<T, R>>(options, {
+  const rules: Rules<CheckedWorkerPoolOptions<T, R>> = {
     scheduler: schedulerRule<T>(),
     worker: (given) => checkWorker<T, R>(given, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
-  });
+  };
+  const checked = checkAll(options, rules, optionHint);
   return fitToWindows(checked, checkCombination(checked), options);
 }
 

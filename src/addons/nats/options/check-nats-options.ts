@@ -23,6 +23,7 @@ import {
   checkWorker,
   fitToWindows,
   label,
+  optionHint,
   poolRules,
   schedulerRule,
   solveRules,
@@ -137,7 +138,7 @@ type Elsewhere = readonly [rules: object, advice: string];
 /** Checks options. One that belongs elsewhere is not called unknown: the error says where to give it. */
 function checkOrPoint<O>(given: unknown, rules: Rules<O>, ...elsewhere: Elsewhere[]): O {
   try {
-    return checkAll(given, rules);
+    return checkAll(given, rules, optionHint);
   } catch (error) {
     const option = error instanceof OptionError && !Object.hasOwn(rules, error.option) ? error.option : '';
     const advice = elsewhere.find(([others]) => Object.hasOwn(others, option))?.[1];

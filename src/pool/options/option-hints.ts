@@ -1,27 +1,14 @@
-import leven from 'leven';
+import type { Hint } from '../../platform/option-rules.js';
+import { callRules, poolRules } from './pool-option-rules.js';
+import { solveRules, taskRules } from './solve-option-rules.js';
 
-/** Finds the name that was probably meant: the closest one, if at most a third of the letters differ. */
-export function closestName(name: string, names: readonly string[]): string | undefined {
-  const distance = (other: string): number => leven(other.toLowerCase(), name.toLowerCase());
-  const best = names.reduce((near, other) => (distance(other) < distance(near) ? other : near));
-  return distance(best) <= name.length / 3 ? best : undefined;
-}
-
-/** The options of each group of functions. */
-const OPTION_GROUPS = [
-  {
-    of: 'openPool, workerPool, solveWith(worker) and serveWorkers',
-    names:
-      'size spareWorkers concurrency queueCapacity queueBytes batch window rate startTimeout stopTimeout lingerTimeout idleTimeout grace recycle isolation resourceLimits env execArgv cwd logs name setupData checkClones',
-  },
-  { of: 'openPool', names: 'maxQueue perKey patience' },
-  {
-    of: 'solve, outcomes, iterate, transform, solveWith and workerPool',
-    names:
-      'solver deadLetters processResult resultCapacity resultBytes transferTask overflow signal total maxAttempts timeout retry ordered key perKey affinity patience priority processConcurrency rerun journal id on onProgress onDropped onOutcome payload',
-  },
-  { of: 'run', names: 'solver signal timeout retry transfer key affinity id priority delay on onProgress' },
-].map(({ of, names }) => ({ of, names: names.split(' ') }));
+/** The rules of each group of functions. */
+const groups = (): Record<string, object> => ({
+  'openPool, workerPool, solveWith(worker) and serveWorkers': poolRules({ size: 1 }),
+  openPool: callRules(),
+  'solve, outcomes, iterate, transform, solveWith and workerPool': solveRules(),
+  run: taskRules(),
+});
 
 const WORKER_ADVICE = 'the worker is an argument of openPool and solveWith, and the option worker of workerPool: a URL';
 const FACTORY_ADVICE = 'give a function that makes the worker with it: () => new Worker(url, { … })';
@@ -99,17 +86,12 @@ ADVICE.set('scheduler', 'the scheduler is an argument of solve, outcomes and ite
 const GROUP_MARKERS = ['size', 'resultCapacity', 'transfer'];
 
 const functionsWith = (name: string): string =>
-  OPTION_GROUPS.filter(({ names }) => names.includes(name))
-    .map(({ of }) => of)
+  Object.entries(groups())
+    .flatMap(([functions, rules]) => (Object.hasOwn(rules, name) ? [functions] : []))
     .join(', and of ');
 
-/**
- * Returns advice about an unknown option that belongs to another function, or that other pools and queues use; undefined if it is neither.
- *
- * @param allowed - the options that are allowed here
- * @param near - an allowed option that was probably misspelt
- */
-export function optionHint(name: string, allowed: readonly string[], near?: string): string | undefined {
+/** Knows the options that belong to another function, and the names that other pools and queues use. */
+export const optionHint: Hint = (name, allowed, near) => {
   if (!GROUP_MARKERS.some((each) => allowed.includes(each))) return undefined;
   // In piscina and tinypool, `name` chooses the function.
   if (name === 'name' && allowed.includes('solver')) return 'did you mean "solver", a name of exposeSolvers?';
@@ -126,4 +108,4 @@ export function optionHint(name: string, allowed: readonly string[], near?: stri
   if (!meant) return undefined;
   const otherFunctions = allowed.includes(option) ? '' : functionsWith(option);
   return `use ${meant}${otherFunctions && `; an option of ${otherFunctions}`}`;
-}
+};

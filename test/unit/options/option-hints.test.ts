@@ -1,9 +1,7 @@
 import { openPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { afterAll, describe, expect, test } from 'vitest';
-import { optionHint } from '../../../src/platform/node/option-hints.js';
-import { poolRules } from '../../../src/pool/options/pool-option-rules.js';
-import { solveRules, taskRules } from '../../../src/pool/options/solve-option-rules.js';
+import { afterAll, expect, test } from 'vitest';
+import { optionHint } from '../../../src/pool/options/option-hints.js';
 
 const worker = inlineWorker((n: number) => n);
 const pool = openPool(worker, { size: 1 });
@@ -26,6 +24,8 @@ test.each([
   ['solve', 'size', `it is an option of ${POOLS}`],
   ['run', 'concurrency', `it is an option of ${POOLS}`],
   ['workerPool', 'transfer', 'it is an option of run'],
+  ['workerPool', 'maxQueue', 'it is an option of openPool'],
+  ['openPool', 'priority', `it is an option of ${STREAMS}, and of run`],
   ['openPool', 'maxThreads', 'use size, a number or { min, max }'],
   ['openPool', 'numThreads', 'use size, a number or { min, max }'],
   ['workerPool', 'maxWorkers', 'use size, a number or { min, max }'],
@@ -56,16 +56,6 @@ test.each([
     name: 'OptionError',
     option: name,
     message: `unknown option "${name}": ${advice}`,
-  });
-});
-
-describe('the places of options', () => {
-  test.each([
-    ['pools', poolRules({ size: 1 }), POOLS],
-    ['streams', solveRules(), STREAMS],
-    ['calls', taskRules(), 'run'],
-  ])('are those that take them: %s', (_, rules, of) => {
-    for (const name of Object.keys(rules)) expect(optionHint(name, ['size'])).toContain(of);
   });
 });
 
