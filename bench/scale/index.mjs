@@ -21,9 +21,9 @@ export async function scale(args) {
     args,
     options: { hosts: text, workers: text, with: text, json: { type: 'boolean' } },
   });
-  const hosts = wholeNumber('hosts', values.hosts, 2) ?? 1_000;
-  const workers = wholeNumber('workers', values.workers, 1) ?? 64;
-  const feature = oneOf('with', values.with, Object.keys(FEATURES));
+  const hosts = wholeNumber(values.hosts ?? '1000', 'hosts', 2);
+  const workers = wholeNumber(values.workers ?? '64', 'workers');
+  const feature = values.with === undefined ? undefined : oneOf(...Object.keys(FEATURES))(values.with, 'with');
   const options = feature && { [feature]: FEATURES[feature] };
   const simulation = new Simulation();
   await simulate(simulation, Math.min(hosts, 20), workers, options); // compiles what is measured below

@@ -1,57 +1,36 @@
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { closestName } from '../../platform/node/closest-name.js';
+import type { Rate } from '../../base/contract/pool-options.js';
 
 /** The command line is wrong. */
 export class UsageError extends Error {}
 
-type Flags = NonNullable<ParseArgsConfig['options']>;
+/** Turns the text after the flag `name` into its value. @throws UsageError */
+export type Read<V> = (text: string, name: string) => V;
 
-/** What was given for each option. */
-export type Given<F extends Flags> = {
-  readonly [K in keyof F]?: (F[K]['type'] extends 'boolean' ? boolean : string) | undefined;
-};
+const refusal = (name: string, wanted: string, text: string): UsageError =>
+  new UsageError(`--${name} must be ${wanted}: got ${JSON.stringify(text)}`);
 
-/**
- * Separates options from other arguments.
- *
- * @throws UsageError: an option is unknown, or lacks its value.
- */
-export function parseCommandLine<F extends Flags>(
-  args: readonly string[],
-  options: F,
-  allowPositionals: boolean,
-): { readonly given: Given<F>; readonly others: readonly string[] } {
-  const config = { args: [...args], options, allowPositionals };
-  for (const token of parseArgs({ ...config, allowPositionals: true, strict: false, tokens: true }).tokens) {
-    if (token.kind !== 'option' || token.name in options) continue;
-    const near = token.name.length > 1 ? closestName(token.name, Object.keys(options)) : undefined;
-    throw new UsageError(`unknown option ${token.rawName}${near === undefined ? '' : `: did you mean --${near}?`}`);
-  }
-  try {
-    const { values, positionals } = parseArgs(config);
-    return { given: values as Given<F>, others: positionals };
-  } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
-  }
-}
+export const asText: Read<string> = (text) => text;
 
-/** A whole number from `from`, or undefined if the option was not given. */
-export function wholeNumber(option: string, text: string | undefined, from = 0): number | undefined {
-  if (text === undefined) return undefined;
+export function wholeNumber(text: string, name: string, from = 1): number {
   if (/^\d+$/.test(text) && Number(text) >= from && Number.isSafeInteger(Number(text))) return Number(text);
-  const range = from > 0 ? ` from ${from}` : '';
-  throw new UsageError(`--${option} must be a whole number${range}: got ${JSON.stringify(text)}`);
+  throw refusal(name, `a whole number from ${from}`, text);
 }
 
-/** One of the words, or undefined if the option was not given. */
-export function oneOf<W extends string>(option: string, given: string | undefined, words: readonly W[]): W | undefined {
-  if (given === undefined) return undefined;
-  const word = words.find((each) => each === given);
-  if (word) return word;
-  const list = words.length > 2 ? `one of ${words.join(', ')}` : words.join(' or ');
-  throw new UsageError(`--${option} must be ${list}: got ${JSON.stringify(given)}`);
+export const oneOf =
+  <W extends string>(...words: W[]): Read<W> =>
+  (text, name) => {
+    if (words.includes(text as W)) return text as W;
+    throw refusal(name, words.length > 2 ? `one of ${words.join(', ')}` : words.join(' or '), text);
+  };
+
+export function json(text: string, name: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw refusal(name, 'JSON', text);
+  }
 }
 
 /** A path or a `file:` URL as a URL. */
@@ -66,22 +45,27 @@ export function packageVersion(): string {
 }
 
 /** Milliseconds in each unit of time. */
-export const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
 /** `10s`, `1.5m`. A number without a unit is in seconds, as in `timeout` and `sleep`. */
-export function duration(option: string, text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
+export function duration(text: string, name: string): number {
   const [, amount, unit = 's'] = /^(\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(text) ?? [];
   const ms = Number(amount) * (UNITS[unit] as number);
   if (ms > 0) return ms;
-  throw new UsageError(`--${option} must be a time above 0, such as 500ms, 10s or 5m: got ${JSON.stringify(text)}`);
+  throw refusal(name, 'a time above 0, such as 500ms, 10s or 5m', text);
+}
+
+/** `100/s`, `20/m`. */
+export function rateOf(text: string, name: string): Rate {
+  const [, limit, unit] = /^(\d+)\/(s|m|h)$/.exec(text) ?? [];
+  if (unit !== undefined && Number(limit) > 0) return { limit: Number(limit), perMs: UNITS[unit] as number };
+  throw refusal(name, 'a number per s, m or h, such as 100/s', text);
 }
 
 /** `--window 100`, `--window 100,50ms`. */
-export function windowOf(text: string | undefined): { size: number; withinMs: number | undefined } | undefined {
-  if (text === undefined) return undefined;
-  const [size, time] = text.split(/,(.*)/);
-  return { size: wholeNumber('window', size, 1) as number, withinMs: duration('window', time) };
+export function windowOf(text: string, name: string): { size: number; withinMs: number | undefined } {
+  const [size = '', time] = text.split(/,(.*)/);
+  return { size: wholeNumber(size, name), withinMs: time === undefined ? undefined : duration(time, name) };
 }
 
 /** Where a server listens. */
@@ -91,11 +75,8 @@ export interface ListenAddress {
 }
 
 /** `:8080`, `8080`, `0.0.0.0:8080`, `[::]:8080`. Without an address, only this machine can connect. */
-export function listenAddress(option: string, text: string | undefined): ListenAddress | undefined {
-  if (text === undefined) return undefined;
-  const [, v6, name, port] = /^(?:(?:\[([^\]]+)\]|([\w.-]+))?:)?(\d+)$/.exec(text) ?? [];
-  if (Number(port) <= 65_535) return { address: v6 ?? name ?? '127.0.0.1', port: Number(port) };
-  throw new UsageError(
-    `--${option} must be :PORT or ADDRESS:PORT, with a port from 0 to 65535: got ${JSON.stringify(text)}`,
-  );
+export function listenAddress(text: string, name: string): ListenAddress {
+  const [, v6, host, port] = /^(?:(?:\[([^\]]+)\]|([\w.-]+))?:)?(\d+)$/.exec(text) ?? [];
+  if (Number(port) <= 65_535) return { address: v6 ?? host ?? '127.0.0.1', port: Number(port) };
+  throw refusal(name, ':PORT or ADDRESS:PORT, with a port from 0 to 65535', text);
 }

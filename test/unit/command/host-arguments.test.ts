@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { UsageError } from '../../../src/addons/command/command-line.js';
-import { readArguments } from '../../../src/addons/command/host/host-arguments.js';
-import { HOST_HELP } from '../../../src/addons/command/host/host-help.js';
+import { connectionOptions } from '../../../src/addons/command/host/connection-options.js';
+import { HOST_HELP, readArguments } from '../../../src/addons/command/host/host-arguments.js';
 
-const read = (line: string, env: { NATS_PASSWORD?: string } = {}) => readArguments(line.split(' '), env);
+const read = (line: string, env: { NATS_PASSWORD?: string } = {}) =>
+  readArguments(line.split(' '), (servers, login) => connectionOptions(servers, login, env));
 
 describe('the command of a host', () => {
   it('reads everything that it knows', () => {

@@ -1,36 +1,47 @@
 import type { ServeWorkersOptions } from '../../nats/options/nats-options.js';
 import {
+  asText,
   fileUrl,
+  json,
   type ListenAddress,
   listenAddress,
   oneOf,
-  parseCommandLine,
   UsageError,
   wholeNumber,
 } from '../command-line.js';
-import { CONNECTION_FLAGS } from './connection-flags.js';
-import { connectionOptions } from './connection-options.js';
+import { flag, helpOf, parseCommandLine } from '../flags.js';
+import { CONNECTION_FLAGS, type ConnectionFlags } from './connection-flags.js';
+import { WORKER_FLAGS } from './worker-flags.js';
 
-const OPTIONS = {
-  name: { type: 'string' },
-  worker: { type: 'string' },
-  connection: { type: 'string' },
+const DEFAULT_SERVER = 'nats://127.0.0.1:4222';
+
+const FLAGS = {
+  name: flag(asText),
+  worker: flag(asText),
+  connection: flag(asText, 'URL,…', `NATS servers (default ${DEFAULT_SERVER})`),
   // What `rearguard run` calls the connection.
-  nats: { type: 'string' },
-  run: { type: 'string' },
-  host: { type: 'string' },
-  labels: { type: 'string' },
-  size: { type: 'string' },
-  concurrency: { type: 'string' },
-  slots: { type: 'string' },
-  recycle: { type: 'string' },
-  'max-heap': { type: 'string' },
-  isolation: { type: 'string' },
-  'setup-data': { type: 'string' },
-  logs: { type: 'string' },
-  board: { type: 'string' },
-  ...CONNECTION_FLAGS,
-} as const;
+  nats: flag(asText),
+  host: flag(asText, 'NAME', 'name of this host (default: machine and process id)'),
+  labels: flag(asText, 'LABEL,…', 'also take the tasks that ask for one of these labels'),
+  run: flag(asText, 'RUN', 'serve only this run of natsPool, and leave when it ends'),
+  size: WORKER_FLAGS.size,
+  concurrency: WORKER_FLAGS.concurrency,
+  slots: flag(wholeNumber, 'N', 'tasks at the same time (default size × concurrency)'),
+  isolation: WORKER_FLAGS.isolation,
+  recycle: WORKER_FLAGS.recycle,
+  'max-heap': flag(wholeNumber, 'MB', 'maximum heap size of a worker'),
+  'setup-data': flag(json, 'JSON', 'data for the setup hook of each worker'),
+  logs: flag(oneOf('inherit', 'capture', 'ignore'), 'HOW', 'inherit (default), capture (controllers too), ignore'),
+  board: flag(listenAddress, ':PORT', 'serve a page and /metrics; to the network: 0.0.0.0:PORT'),
+};
+
+export const HOST_HELP: string = `rearguard host --name NAME --worker FILE  solves the tasks of the pool NAME
+${helpOf(FLAGS, 22)}
+To log in, here and in rearguard run --nats:
+${helpOf(CONNECTION_FLAGS, 22)}
+The host serves run after run. After SIGTERM or SIGINT it finishes its running
+tasks and leaves. A second signal aborts them, and they go to other hosts.
+Exit code: 0 left in order, 1 failed, 2 wrong usage.`;
 
 /** What is set where the tasks come from. */
 const OF_CONTROLLERS = /^--(window|solver|retry|timeout|rate|key|priority|ordered|journal)(?==|$)/;
@@ -41,41 +52,35 @@ export type HostArguments = ServeWorkersOptions & { readonly worker: URL; readon
 /**
  * Converts the command line into options. `--help` and `--version` were answered before.
  *
+ * @param connection - makes the options of the client. This file loads no client, so that the help needs none.
  * @throws UsageError: an argument is missing, unknown or wrong.
  */
-export function readArguments(args: readonly string[], env: NodeJS.ProcessEnv): HostArguments {
+export function readArguments(
+  args: readonly string[],
+  connection: (servers: string, login: ConnectionFlags) => HostArguments['connection'],
+): HostArguments {
   const [misplaced] = args.flatMap((arg) => OF_CONTROLLERS.exec(arg) ?? []);
   if (misplaced)
     throw new UsageError(`the controller sets ${misplaced}: give it to rearguard run --nats, or to natsPool`);
-  const { given } = parseCommandLine(args, OPTIONS, false);
+  const { given } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, false);
   if (given.name === undefined) throw new UsageError('--name is missing');
   if (given.worker === undefined) throw new UsageError('--worker is missing');
-  const number = (option: keyof typeof OPTIONS): number | undefined => wholeNumber(option, given[option], 1);
-  const [heap, recycle] = [number('max-heap'), number('recycle')];
+  const { 'max-heap': heap, recycle } = given;
   return {
     name: given.name,
     worker: fileUrl(given.worker),
-    connection: connectionOptions(given.connection ?? given.nats ?? 'nats://127.0.0.1:4222', given, env),
+    connection: connection(given.connection ?? given.nats ?? DEFAULT_SERVER, given),
     run: given.run,
     host: given.host,
     labels: given.labels ? given.labels.split(',').map((label) => label.trim()) : undefined,
-    size: number('size'),
-    concurrency: number('concurrency'),
-    slots: number('slots'),
-    recycle: recycle === undefined ? undefined : { afterTasks: recycle },
+    size: given.size,
+    concurrency: given.concurrency,
+    slots: given.slots,
+    recycle,
     resourceLimits: heap === undefined ? undefined : { maxOldGenerationSizeMb: heap },
-    isolation: oneOf('isolation', given.isolation, ['thread', 'process']),
-    setupData: parseSetupData(given['setup-data']),
-    logs: oneOf('logs', given.logs, ['inherit', 'capture', 'ignore']),
-    board: listenAddress('board', given.board),
+    isolation: given.isolation,
+    setupData: given['setup-data'],
+    logs: given.logs,
+    board: given.board,
   };
-}
-
-function parseSetupData(text: string | undefined): unknown {
-  if (text === undefined) return undefined;
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw new UsageError(`--setup-data must be JSON: got ${JSON.stringify(text)}`);
-  }
 }

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { packageVersion } from '../command-line.js';
-import { HOST_HELP } from './host-help.js';
+import { HOST_HELP } from './host-arguments.js';
 
 /** `rearguard host`. Only this needs the packages of `rearguard/nats`: the help does not. */
 export async function hostCommand(args: readonly string[], name: string): Promise<void> {

@@ -7,6 +7,7 @@ import type { WorkerHost } from '../../nats/host/host-types.js';
 import { serveWorkers } from '../../nats/serve-workers.js';
 import { printFailure } from '../print-failure.js';
 import { checkWorkerFile } from '../run/input-files.js';
+import { connectionOptions } from './connection-options.js';
 import { readArguments } from './host-arguments.js';
 
 const number = (value: number): string => value.toLocaleString('en-US');
@@ -32,7 +33,7 @@ function printPhases(host: WorkerHost): void {
 }
 
 async function serve(args: readonly string[]): Promise<void> {
-  const { board, ...options } = readArguments(args, process.env);
+  const { board, ...options } = readArguments(args, (servers, login) => connectionOptions(servers, login, process.env));
   checkWorkerFile(options.worker);
   const host = serveWorkers(options);
   // That nobody reads what it prints is no reason to drop its tasks.

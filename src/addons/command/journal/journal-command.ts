@@ -9,28 +9,28 @@ import { HEADER_START } from '../../journal/format/record-text.js';
 import { JournalError } from '../../journal/journal-error.js';
 import { type JournalContent, readJournal } from '../../journal/read-journal.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
-import { parseCommandLine, UsageError } from '../command-line.js';
+import { UsageError } from '../command-line.js';
+import { helpOf, parseCommandLine, toggle } from '../flags.js';
 import { jsonLine, plainLine } from '../run/json-line.js';
 
-export const JOURNAL_HELP = `rearguard journal FILE  tells what a journal of rearguard run holds
+const FLAGS = {
+  results: toggle('print all results, one a line'),
+  failed: toggle('print the tasks that failed, one a line, for another run'),
+  lines: toggle('print text without quotes, as rearguard run --lines does'),
+  help: toggle(),
+};
 
-  --results  print all results, one a line
-  --failed   print the tasks that failed, one a line, for another run
-  --lines    print text without quotes, as rearguard run --lines does`;
+export const JOURNAL_HELP: string = `rearguard journal FILE  tells what a journal of rearguard run holds
 
-const OPTIONS = {
-  results: { type: 'boolean' },
-  failed: { type: 'boolean' },
-  lines: { type: 'boolean' },
-  help: { type: 'boolean', short: 'h' },
-} as const;
+${helpOf(FLAGS, 13)}`;
+
 const MOST_NAMED = 10;
 const CHUNK = 64 * 1024;
 
 /** `rearguard journal`: tells what a journal holds. */
 export async function journalCommand(args: readonly string[]): Promise<void> {
   try {
-    const { given, others } = parseCommandLine(args, OPTIONS, true);
+    const { given, others } = parseCommandLine(args, FLAGS, true);
     const [file] = others;
     const textOf = given.lines ? plainLine : jsonLine;
     if (given.help) await print([JOURNAL_HELP]);

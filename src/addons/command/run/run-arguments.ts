@@ -1,78 +1,61 @@
-import type { PoolOptions, Rate, SolveOptions } from '../../../base/contract/pool-options.js';
+import type { PoolOptions, SolveOptions } from '../../../base/contract/pool-options.js';
 import type { FileJournalOptions } from '../../journal/file-journal.js';
 import {
+  asText,
   duration,
   fileUrl,
-  type Given,
   type ListenAddress,
   listenAddress,
   oneOf,
-  parseCommandLine,
-  UNITS,
+  rateOf,
   UsageError,
   wholeNumber,
   windowOf,
 } from '../command-line.js';
+import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../host/connection-flags.js';
+import { WORKER_FLAGS } from '../host/worker-flags.js';
 
-export const RUN_HELP = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
+const FLAGS = {
+  lines: toggle('tasks and text results are plain lines instead of JSON'),
+  outcomes: toggle('print each task with its result or error, not only results'),
+  ordered: toggle('print the results in the order of the tasks'),
+  dead: flag(asText, 'FILE', 'write the tasks that failed, and their errors, to FILE'),
+  solver: flag(asText, 'NAME', 'which solver, if WORKER calls exposeSolvers'),
+  window: flag(windowOf, 'N[,TIME]', 'a batch solver gets N tasks, or those that came in TIME'),
+  ...WORKER_FLAGS,
+  retry: flag(
+    (text, name) => ({ attempts: wholeNumber(text, name) }),
+    'N',
+    'attempts of a task that fails (default 1)',
+  ),
+  timeout: flag(duration, 'TIME', 'longest time of an attempt: 500ms, 10s, 5m'),
+  rate: flag(rateOf, 'N/UNIT', 'begin at most so many attempts: 100/s, 20/m'),
+  key: flag(asText, 'FIELD', 'tasks with the same value in FIELD run one after the other'),
+  priority: flag(asText, 'FIELD', 'tasks with a higher number in FIELD run first'),
+  journal: flag(asText, 'FILE', 'keep all outcomes in FILE, so that a killed run can go on'),
+  resume: toggle('continue the journal (--retry-failed: also redo failures)'),
+  'retry-failed': toggle(),
+  id: flag(asText, 'FIELD', 'names a task in the journal (--repeated-ids error or skip)'),
+  'repeated-ids': flag(oneOf('error', 'skip')),
+  progress: flag(
+    oneOf('auto', 'always', 'never'),
+    'WHEN',
+    'auto, always, never (--board :PORT: as a page with /metrics)',
+  ),
+  report: flag(asText, 'FILE', 'write a page about the run (--trace FILE: for Perfetto)'),
+  trace: flag(asText),
+  board: flag(listenAddress),
+  nats: flag(asText),
+  name: flag(asText),
+  on: flag(asText),
+  help: toggle(),
+};
+
+export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
 rearguard run --nats URL --name NAME [--on LABEL] [FILE…]  the same, on hosts
-  --lines           tasks and text results are plain lines instead of JSON
-  --outcomes        print each task with its result or error, not only results
-  --ordered         print the results in the order of the tasks
-  --dead FILE       write the tasks that failed, and their errors, to FILE
-  --solver NAME     which solver, if WORKER calls exposeSolvers
-  --window N[,TIME] a batch solver gets N tasks, or those that came in TIME
-  --size N          number of workers           (default: number of processors)
-  --concurrency N   tasks that a worker runs at the same time       (default 1)
-  --isolation KIND  workers are threads or processes: thread, process
-  --recycle N       replace each worker after N tasks
-  --retry N         attempts of a task that fails                   (default 1)
-  --timeout TIME    longest time of an attempt: 500ms, 10s, 5m
-  --rate N/UNIT     begin at most so many attempts: 100/s, 20/m
-  --key FIELD       tasks with the same value in FIELD run one after the other
-  --priority FIELD  tasks with a higher number in FIELD run first
-  --journal FILE    keep all outcomes in FILE, so that a killed run can go on
-  --resume          continue the journal (--retry-failed: also redo failures)
-  --id FIELD        names a task in the journal (--repeated-ids error or skip)
-  --progress WHEN   auto, always, never (--board :PORT: as a page with /metrics)
-  --report FILE     write a page about the run (--trace FILE: for Perfetto)
+${helpOf(FLAGS)}
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
-
-const OPTIONS = {
-  lines: { type: 'boolean' },
-  outcomes: { type: 'boolean' },
-  ordered: { type: 'boolean' },
-  dead: { type: 'string' },
-  solver: { type: 'string' },
-  window: { type: 'string' },
-  size: { type: 'string' },
-  concurrency: { type: 'string' },
-  isolation: { type: 'string' },
-  recycle: { type: 'string' },
-  retry: { type: 'string' },
-  timeout: { type: 'string' },
-  rate: { type: 'string' },
-  key: { type: 'string' },
-  priority: { type: 'string' },
-  journal: { type: 'string' },
-  resume: { type: 'boolean' },
-  'retry-failed': { type: 'boolean' },
-  id: { type: 'string' },
-  'repeated-ids': { type: 'string' },
-  progress: { type: 'string' },
-  report: { type: 'string' },
-  trace: { type: 'string' },
-  board: { type: 'string' },
-  nats: { type: 'string' },
-  name: { type: 'string' },
-  on: { type: 'string' },
-  ...CONNECTION_FLAGS,
-  help: { type: 'boolean', short: 'h' },
-} as const;
-
-/** What is set where the workers are. */
-const OF_HOSTS = ['size', 'concurrency', 'isolation', 'recycle'] as const;
 
 /** The hosts of a pool, and how to reach them. */
 export interface Hosts {
@@ -111,7 +94,7 @@ export interface RunArguments {
  * @throws UsageError: an argument is missing, unknown or wrong.
  */
 export function readRunArguments(args: readonly string[]): RunArguments | undefined {
-  const { given, others } = parseCommandLine(args, OPTIONS, true);
+  const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
   if (given.help) return undefined;
   const worker = given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]);
   const files = others.slice(worker instanceof URL ? 1 : 0);
@@ -128,22 +111,22 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
     id: given.id,
     journal: journalOf(given),
     dead: given.dead,
-    progress: oneOf('progress', given.progress, ['auto', 'always', 'never']) ?? 'auto',
+    progress: given.progress ?? 'auto',
     report: given.report,
     trace: given.trace,
-    board: listenAddress('board', given.board),
+    board: given.board,
     options: poolOptions(given),
   };
 }
 
-function workerOf(given: Given<typeof OPTIONS>, file: string | undefined): URL {
+function workerOf(given: Given<typeof FLAGS>, file: string | undefined): URL {
   const useless = ['name', 'on', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
   if (useless) throw new UsageError(`--${useless} needs --nats URL`);
   if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
   return fileUrl(file);
 }
 
-function hostsOf(given: Given<typeof OPTIONS>, servers: string, first = ''): Hosts {
+function hostsOf(given: Given<typeof FLAGS> & ConnectionFlags, servers: string, first = ''): Hosts {
   const { name } = given;
   if (/\.[cm]?[jt]s$/.test(first)) {
     const named = `--name ${name ?? 'NAME'}`;
@@ -151,15 +134,14 @@ function hostsOf(given: Given<typeof OPTIONS>, servers: string, first = ''): Hos
       `with --nats, the hosts have the worker file: start rearguard host ${named} --worker ${first}, and give only ${named} here`,
     );
   }
-  const misplaced = OF_HOSTS.find((option) => option in given);
+  const misplaced = Object.keys(WORKER_FLAGS).find((option) => option in given);
   if (misplaced) throw new UsageError(`with --nats, each host sets --${misplaced}: give it to rearguard host`);
   if (name === undefined) throw new UsageError('--nats needs --name NAME: the name that rearguard host was given');
   return { servers, name, on: given.on, login: given };
 }
 
-function journalOf(given: Given<typeof OPTIONS>): RunArguments['journal'] {
-  const { journal: file, resume = false, 'retry-failed': retryFailed = false } = given;
-  const repeatedIds = oneOf('repeated-ids', given['repeated-ids'], ['error', 'skip']);
+function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
+  const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'repeated-ids': repeatedIds } = given;
   if (file !== undefined) return { file, resume: resume || retryFailed, retryFailed, repeatedIds };
   const useless = (['resume', 'retry-failed', 'id', 'repeated-ids'] as const).find(
     (option) => given[option] !== undefined,
@@ -168,26 +150,7 @@ function journalOf(given: Given<typeof OPTIONS>): RunArguments['journal'] {
   return undefined;
 }
 
-function poolOptions(given: Given<typeof OPTIONS>): RunArguments['options'] {
-  const recycle = wholeNumber('recycle', given.recycle, 1);
-  const retry = wholeNumber('retry', given.retry, 1);
-  return {
-    solver: given.solver,
-    ordered: given.ordered,
-    size: wholeNumber('size', given.size, 1),
-    concurrency: wholeNumber('concurrency', given.concurrency, 1),
-    isolation: oneOf('isolation', given.isolation, ['thread', 'process']),
-    recycle: recycle === undefined ? undefined : { afterTasks: recycle },
-    retry: retry === undefined ? undefined : { attempts: retry },
-    timeout: duration('timeout', given.timeout),
-    window: windowOf(given.window),
-    rate: rateOf(given.rate),
-  };
-}
-
-function rateOf(text: string | undefined): Rate | undefined {
-  if (text === undefined) return undefined;
-  const [, limit, unit] = /^(\d+)\/(s|m|h)$/.exec(text) ?? [];
-  if (unit !== undefined && Number(limit) > 0) return { limit: Number(limit), perMs: UNITS[unit] as number };
-  throw new UsageError(`--rate must be a number per s, m or h, such as 100/s: got ${JSON.stringify(text)}`);
+function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
+  const { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate } = given;
+  return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate };
 }

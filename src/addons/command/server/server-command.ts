@@ -6,30 +6,30 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { RearguardError } from '../../../base/errors/error-classes.js';
-import { type ListenAddress, listenAddress, parseCommandLine } from '../command-line.js';
+import { asText, type ListenAddress, listenAddress } from '../command-line.js';
+import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { printFailure } from '../print-failure.js';
 import { findServer, type ServerProgram } from './find-server.js';
 
+const FLAGS = {
+  listen: flag(listenAddress, '[ADDRESS]:PORT', 'port 0 is any free one (default 127.0.0.1:4222)'),
+  dir: flag(asText, 'FOLDER', 'keeps the runs there (default: a temporary folder)'),
+  help: toggle(),
+};
+
 const HELP = `rearguard server  starts a nats-server with JetStream, for a first try
-  --listen [ADDRESS]:PORT  port 0 is any free one      (default 127.0.0.1:4222)
-  --dir FOLDER             keeps the runs there   (default: a temporary folder)
+${helpOf(FLAGS, 27)}
 It takes NATS_SERVER_BIN, or nats-server from the PATH or ~/.cache/rearguard.
 The server asks for no password: whoever reaches it can give tasks to hosts.
 Exit code: 0 stopped by a signal, 1 no server or it failed, 2 wrong usage.`;
-
-const OPTIONS = {
-  listen: { type: 'string' },
-  dir: { type: 'string' },
-  help: { type: 'boolean', short: 'h' },
-} as const;
 
 /** `rearguard server`: runs a nats-server until a signal comes, and sets the exit code of the process. */
 export async function serverCommand(args: readonly string[]): Promise<void> {
   let temporary: string | undefined;
   try {
-    const { given } = parseCommandLine(args, OPTIONS, false);
+    const { given } = parseCommandLine(args, FLAGS, false);
     if (given.help) return void process.stdout.write(`${HELP}\n`);
-    const at = listenAddress('listen', given.listen ?? ':4222') as ListenAddress;
+    const at = given.listen ?? { address: '127.0.0.1', port: 4222 };
     const program = findServer(process.env);
     const folder = given.dir ? resolve(given.dir) : mkdtempSync(join(tmpdir(), 'rearguard-server-'));
     if (!given.dir) temporary = folder;

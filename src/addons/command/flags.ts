@@ -1,0 +1,69 @@
+import { parseArgs } from 'node:util';
+import { closestName } from '../../platform/node/closest-name.js';
+import { type Read, UsageError } from './command-line.js';
+
+/** An option of a command: how it is read, and its line in the help. */
+export interface Flag<V> {
+  /** Undefined if it takes no value. */
+  readonly read: Read<V> | undefined;
+  /** What the help calls its value, such as `FILE`. */
+  readonly value: string;
+  /** Undefined if it has no line of its own. A default in brackets at the end goes to the right edge. */
+  readonly help: string | undefined;
+}
+
+/** A flag for each field of `G`. */
+export type Flags<G> = { readonly [K in keyof G]-?: Flag<G[K]> };
+
+/** The value of each flag that was given. */
+export type Given<F> = { readonly [K in keyof F]?: (F[K] extends Flag<infer V> ? V : never) | undefined };
+
+export const flag = <V>(read: Read<V>, value = '', help?: string): Flag<V> => ({ read, value, help });
+
+/** A flag without a value. */
+export const toggle = (help?: string): Flag<boolean> => ({ read: undefined, value: '', help });
+
+const LINE_LENGTH = 79;
+
+/** Returns the lines of the help for these flags. Their texts begin after `indent` characters. */
+export function helpOf(flags: Readonly<Record<string, Flag<unknown>>>, indent = 20): string {
+  const lines = Object.entries(flags).flatMap(([name, { value, help }]) => {
+    if (help === undefined) return [];
+    const [text, fallback] = help.split(/ (?=\(default[: ])/);
+    const line = `  --${name} ${value}`.padEnd(indent) + text;
+    return fallback ? line.padEnd(LINE_LENGTH - fallback.length) + fallback : line;
+  });
+  return lines.join('\n');
+}
+
+/**
+ * Separates flags from other arguments. A value is read, and perhaps refused, only when it is used. So a command can
+ * first answer `--help`, or say that a flag is out of place.
+ *
+ * @throws UsageError: a flag is unknown, or lacks its value.
+ */
+export function parseCommandLine<F extends Readonly<Record<string, Flag<unknown>>>>(
+  args: readonly string[],
+  flags: F,
+  allowPositionals: boolean,
+): { readonly given: Given<F>; readonly others: readonly string[] } {
+  const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {};
+  for (const [name, { read }] of Object.entries(flags))
+    options[name] = { type: read ? 'string' : 'boolean', ...(name === 'help' && { short: 'h' }) };
+  const config = { args: [...args], options, allowPositionals };
+  for (const token of parseArgs({ ...config, allowPositionals: true, strict: false, tokens: true }).tokens) {
+    if (token.kind !== 'option' || token.name in options) continue;
+    const near = token.name.length > 1 ? closestName(token.name, Object.keys(options)) : undefined;
+    throw new UsageError(`unknown option ${token.rawName}${near === undefined ? '' : `: did you mean --${near}?`}`);
+  }
+  try {
+    const { values, positionals } = parseArgs(config);
+    for (const [name, text] of Object.entries(values)) {
+      const read = flags[name]?.read;
+      if (read) Object.defineProperty(values, name, { get: () => read(text as string, name) });
+    }
+    return { given: values as Given<F>, others: positionals };
+  } catch (error) {
+    throw new UsageError(error instanceof Error ? error.message : String(error));
+  }
+}
