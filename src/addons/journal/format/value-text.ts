@@ -25,7 +25,7 @@ export function toText(value: unknown): string {
     case 'boolean':
       return String(value);
     case 'object':
-      if (isPlain(value, MAX_DEPTH) && !isEncoded(value)) return JSON.stringify(value);
+      if (fitsJson(value, MAX_DEPTH) && !isEncoded(value)) return JSON.stringify(value);
   }
   return `{"${ENCODED}":${encode(value)}}`;
 }
@@ -48,7 +48,7 @@ const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } =>
   typeof value === 'object' && value !== null && ENCODED in value && Object.keys(value).length === 1;
 
 /** Whether JSON gives the same value back. */
-function isPlain(value: unknown, depth: number): boolean {
+function fitsJson(value: unknown, depth: number): boolean {
   switch (typeof value) {
     case 'string':
     case 'boolean':
@@ -63,11 +63,11 @@ function isPlain(value: unknown, depth: number): boolean {
   if (value === null) return true;
   if (depth === 0) return false;
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) if (!isPlain(value[i], depth - 1)) return false;
+    for (let i = 0; i < value.length; i++) if (!fitsJson(value[i], depth - 1)) return false;
     // A match of a regular expression has names beside its elements.
     return value.length > 1000 || Object.keys(value).length === value.length;
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  for (const key in value) if (!isPlain((value as Record<string, unknown>)[key], depth - 1)) return false;
+  for (const key in value) if (!fitsJson((value as Record<string, unknown>)[key], depth - 1)) return false;
   return true;
 }
