@@ -1,6 +1,6 @@
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment } from '#platform';
-import type { OpenPoolOptions, PoolOptions, Rate, Recycle } from '../../base/contract/pool-options.js';
+import type { OpenPoolOptions, PoolOptions, Recycle } from '../../base/contract/pool-options.js';
 import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
 import {
   byteCount,
@@ -21,7 +21,7 @@ import {
   whole,
 } from '../../platform/option-rules.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
-import { type RoutingOptions, routingRules } from './routing-option-rules.js';
+import { type RoutingOptions, rateRule, routingRules } from './routing-option-rules.js';
 import { type CheckedWindow, windowRule } from './window-option-rules.js';
 
 type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'grace';
@@ -70,7 +70,7 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
     'auto',
   ),
   window: or(windowRule()),
-  rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
+  rate: rateRule,
   startTimeout: or(milliseconds, DEFAULT_PATIENCE.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_PATIENCE.stopTimeout),
   idleTimeout: or(milliseconds, 10_000),

@@ -8,6 +8,7 @@ import {
   nested,
   nonNegativeMs,
   or,
+  type Rule,
   type Rules,
   refusal,
   whole,
@@ -19,6 +20,8 @@ export interface RoutingOptions {
   readonly patience?: number | undefined;
 }
 
+export const rateRule: Rule<Rate | undefined> = or(nested({ limit: whole(1), perMs: milliseconds }));
+
 export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; rate: Rate | undefined }> => ({
   concurrency: or(
     need<number>(
@@ -27,7 +30,7 @@ export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; 
     ),
     concurrency,
   ),
-  rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
+  rate: rateRule,
 });
 
 export const routingRules = (): Rules<Required<RoutingOptions>> => ({

@@ -143,14 +143,13 @@ export const commonTaskRules = (): Rules<Pick<CheckedTaskOptions, CommonTaskOpti
   ),
 });
 
-const value = (): Rule<unknown> =>
-  need('a value, as only streams take a function', (given) => typeof given !== 'function');
+const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
 
 /** The rules for all options of one task. */
 export const taskRules = (): Rules<CheckedTaskOptions> => ({
   ...commonTaskRules(),
-  key: value(),
-  affinity: value(),
+  key: value,
+  affinity: value,
   id: or(text),
   priority: or(need('a finite number', Number.isFinite)),
   delay: or(nonNegativeMs),
