@@ -50,8 +50,9 @@ export {
   checkTaskOptions,
   schedulerRule,
 } from './options/check-options.js';
-export { poolRules } from './options/pool-option-rules.js';
-export { limitRules, routingRules } from './options/routing-option-rules.js';
+export { optionHint } from './options/option-hints.js';
+export { callRules, poolRules } from './options/pool-option-rules.js';
+export { limitRules } from './options/routing-option-rules.js';
 export { checkCombination, label, solveRules } from './options/solve-option-rules.js';
 export { checkWindowLimits, fitToWindows } from './options/window-option-rules.js';
 export type { PoolEngine } from './pool-engine.js';

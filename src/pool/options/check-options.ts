@@ -1,31 +1,21 @@
+import { optionHint } from '#option-hints';
 import type {
   OpenPoolOptions,
   PoolOptions,
   SolveOptions,
+  TaskOptions,
   WorkerPoolOptions,
 } from '../../base/contract/pool-options.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
-import {
-  callable,
-  checkAll,
-  need,
-  nonNegativeMs,
-  or,
-  type Rule,
-  type Rules,
-  reading,
-  text,
-  whole,
-} from '../../platform/option-rules.js';
-import { type CheckedPoolOptions, poolRules } from './pool-option-rules.js';
-import { routingRules } from './routing-option-rules.js';
+import { checkAll, type Rule, type Rules, reading } from '../../platform/option-rules.js';
+import { type CheckedPoolOptions, callRules, poolRules } from './pool-option-rules.js';
 import {
   type CheckedSolveOptions,
   type CheckedTaskOptions,
   checkCombination,
-  label,
+  commonTaskRules,
   solveRules,
   taskRules,
 } from './solve-option-rules.js';
@@ -47,7 +37,7 @@ export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkPoolOptions(options: PoolOptions | undefined, defaults: { size: number }): CheckedPoolOptions {
-  return checkAll(options, poolRules(defaults));
+  return checkAll(options, poolRules(defaults), optionHint);
 }
 
 /** Checks the options of `openPool`: those of a pool, and how many calls may wait. Works like `checkPoolOptions`. */
@@ -55,7 +45,7 @@ export function checkOpenPoolOptions(
   options: OpenPoolOptions | undefined,
   defaults: { size: number },
 ): CheckedPoolOptions {
-  return checkAll(options, { ...poolRules(defaults), maxQueue: or<number>(whole(0)), ...routingRules() });
+  return checkAll(options, { ...poolRules(defaults), ...callRules() }, optionHint);
 }
 
 /**
@@ -65,7 +55,7 @@ export function checkOpenPoolOptions(
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSolveOptions<T, R> {
-  return checkCombination(checkAll(options, solveRules<T, R>()));
+  return checkCombination(checkAll(options, solveRules<T, R>(), optionHint));
 }
 
 /**
@@ -91,18 +81,8 @@ const OF_RESULTS = [
   ['onOutcome', 'it emits what that would get'],
 ] as const;
 
-const TASK_RULES = /* @__PURE__ */ taskRules<never>();
-const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
-const ALL_TASK_RULES = /* @__PURE__ */ (() => ({
-  ...TASK_RULES,
-  key: value,
-  affinity: value,
-  id: or(text),
-  priority: or(need('a finite number', Number.isFinite)),
-  delay: or(nonNegativeMs),
-  on: or(label),
-  onProgress: or(callable()),
-}))();
+const TASK_RULES = /* @__PURE__ */ commonTaskRules();
+const ALL_TASK_RULES = /* @__PURE__ */ taskRules();
 
 /** Each rule costs time in every call, so calls with only the common options are spared the others. */
 function rulesOfCall(options: object | undefined): typeof TASK_RULES {
@@ -117,10 +97,9 @@ function rulesOfCall(options: object | undefined): typeof TASK_RULES {
  * @param options - `undefined` means all defaults
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
-export function checkTaskOptions<T>(
-  options?: { [K in keyof CheckedTaskOptions]?: CheckedTaskOptions<T>[K] | undefined },
-): CheckedTaskOptions<T> {
-  return checkAll(options, reading('options', options, () => rulesOfCall(options)) as Rules<CheckedTaskOptions<T>>);
+export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOptions<T> {
+  const rules = reading('options', options, () => rulesOfCall(options));
+  return checkAll(options, rules as Rules<CheckedTaskOptions<T>>, optionHint);
 }
 
 /**
@@ -136,12 +115,13 @@ export function checkWorkerPoolOptions<T, R>(
   defaults: { size: number },
   allowedProtocols: readonly string[],
 ): CheckedWorkerPoolOptions<T, R> {
-  const checked = checkAll<CheckedWorkerPoolOptions<T, R>>(options, {
+  const rules: Rules<CheckedWorkerPoolOptions<T, R>> = {
     scheduler: schedulerRule<T>(),
     worker: (given) => checkWorker<T, R>(given, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
-  });
+  };
+  const checked = checkAll(options, rules, optionHint);
   return fitToWindows(checked, checkCombination(checked), options);
 }
 
