@@ -383,9 +383,9 @@ describe('what the consumer has taken is written down', () => {
     })();
     for await (const task of pool.iterate(endless, { journal: fileJournal(path), id: String })) {
       if (task !== 50) continue;
-      // The next record of what was taken comes while the loop waits here.
+      // The next record of what was taken comes while the loop waits here. So may further outcomes.
       const { size } = statSync(path);
-      await waitUntil(() => statSync(path).size > size);
+      await waitUntil(() => readFileSync(path).includes('{"taken"', size));
       left = await leftIn(path);
       break;
     }
