@@ -1,7 +1,7 @@
 import type { FeedId, Task, WorkerId } from '../base/contract/task.js';
 import { describeValue } from '../base/errors/describe-value.js';
 import type { PlanState } from './plan/model/plan-state.js';
-import { remainingInWindow } from './plan/model/rate-limiter.js';
+import { remainingByRate } from './plan/model/rate-limiter.js';
 import { hasReadyFeed } from './plan/rules/ready-tasks.js';
 
 /** Number of streams that a warning names. */
@@ -66,7 +66,7 @@ export class HeldWorkers {
       hasTasksBehind ||= openLeases.some((task) => typeof task === 'object' && !this.feeds.has(task.feed));
     }
     // A task that was given up is about to free its slot.
-    const couldStart = !state.paused && remainingInWindow(state.rateWindow) > 0 && state.totals.abandoned === 0;
+    const couldStart = !state.paused && remainingByRate(state.rateLimiter) > 0 && state.totals.abandoned === 0;
     this.isStarving = this.count > 0 && couldStart && (hasTasksBehind || hasReadyFeed(state));
   }
 }

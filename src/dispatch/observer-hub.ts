@@ -31,9 +31,9 @@ export class ObserverHub {
     return this.observers.some((each) => each.wantsTimes);
   }
 
-  opened({ id, solver, window }: FeedConfig): void {
+  opened({ id, solver, maxUnsettled }: FeedConfig): void {
     if (solver !== undefined) this.solvers.set(id, solver);
-    for (const each of this.observers) each.opened?.(id, window === 0);
+    for (const each of this.observers) each.opened?.(id, maxUnsettled === 0);
   }
 
   called(feed: FeedId, index: number): void {

@@ -73,7 +73,7 @@ export class TaskSender {
     const sentAt = clock.now();
     const { state } = ledger;
     recordSendTime(state, state.feeds.get(feed), copyingMs(sentAt - now, tasks), tasks.length);
-    if (state.rateWindow) confirmSent(state.rateWindow, sentAt);
+    if (state.rateLimiter) confirmSent(state.rateLimiter, sentAt);
     if (state.router) state.router.moment.at = sentAt;
   }
 

@@ -50,7 +50,7 @@ export interface StageEvents {
 }
 
 export interface CoreConfig
-  extends Pick<FeedsConfig, 'window' | 'queueBytes' | 'capacity' | 'patience' | 'now' | 'after'> {
+  extends Pick<FeedsConfig, 'maxUnsettled' | 'queueBytes' | 'capacity' | 'patience' | 'now' | 'after'> {
   /** Where the workers are, unless they are in this process. */
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;

@@ -62,7 +62,7 @@ export function assemblePool(
   const remote = open ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine';
   const after = (ms: number, work: () => void) => clock.schedule(work, ms);
   const capacity = capacityOf(options);
-  const config = { window: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later, after };
+  const config = { maxUnsettled: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later, after };
   return new PoolEngine({ ...config, remote, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
     const membership = new PoolMembership();
     const crew = crewOf(core);

@@ -8,7 +8,7 @@ const base: TimedPlan = {
   workers: 1,
   concurrency: 1,
   batch: 1,
-  window: 4,
+  maxUnsettled: 4,
   timeout: 50,
   grace: 30,
   stopTimeout: 30,

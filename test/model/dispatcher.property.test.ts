@@ -17,7 +17,7 @@ const timedPlan: fc.Arbitrary<TimedPlan> = fc
     workers: fc.integer({ min: 1, max: 3 }),
     concurrency: fc.integer({ min: 1, max: 3 }),
     batch: fc.constantFrom('auto' as const, 1, 2, 5),
-    window: fc.constantFrom(1, 4, 30),
+    maxUnsettled: fc.constantFrom(1, 4, 30),
     timeout: fc.constantFrom(undefined, 5, 20, 60),
     grace: fc.constantFrom(5, 10, 30),
     stopTimeout: fc.constantFrom(5, 10, 30),

@@ -9,7 +9,7 @@ test('a worker that does not give a task up is ended in time, however many other
     workers: 1,
     concurrency: 2,
     batch: 1,
-    window: 4,
+    maxUnsettled: 4,
     timeout: 5,
     grace: 5,
     stopTimeout: 5,

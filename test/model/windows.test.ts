@@ -17,7 +17,7 @@ describe('windows keep their promises in every order of things, and every task g
   const worlds: [string, WorldScript][] = [
     ['two workers share them', pairs([feed([a, b, c])], { workers: 2 })],
     ['they fill from two streams, one of which is cancelled', pairs([feed([a]), feed([b], { mayCancel: true })])],
-    ['the source has less credit than they need', pairs([feed([a, other, b], { window: 2 })])],
+    ['the source has less credit than they need', pairs([feed([a, other, b], { maxUnsettled: 2 })])],
     ['the consumer is slow', pairs([feed([a, b, c], { resultCapacity: 2, consumer: 'slow' })])],
     [
       'groups overtake each other in an ordered stream',

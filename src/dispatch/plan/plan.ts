@@ -34,7 +34,7 @@ import { applyToWindows } from './windows/window-events.js';
  */
 export function plan(state: PlanState, ...events: readonly PlanEvent[]): [PlanState, Command[]] {
   const commands: Command[] = [];
-  if (state.rateWindow) expireOld(state.rateWindow, state.now);
+  if (state.rateLimiter) expireOld(state.rateLimiter, state.now);
   if (state.router) state.router.moment = { at: state.now };
   const { windows } = state;
   for (const event of events) {

@@ -105,7 +105,7 @@ export class RunCalls {
             reuse.handed(task.value);
             reuse.queued(task);
           }),
-        window: 0,
+        maxUnsettled: 0,
         resultCapacity: Number.POSITIVE_INFINITY,
         maxAttempts: CALL_ATTEMPTS,
         timeout: undefined,

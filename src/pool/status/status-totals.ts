@@ -15,8 +15,8 @@ export function statusOf(
   let total: number | undefined = sum.pulled + sum.enqueued;
   for (const feed of state.feeds.values()) {
     addFeed(sum, feed);
-    // Calls have no scheduler, and so no window.
-    const isKnown = !feed.sourceOpen || feed.draining || feed.window === 0;
+    // Calls have no scheduler.
+    const isKnown = !feed.sourceOpen || feed.draining || feed.maxUnsettled === 0;
     const expected = isKnown ? feed.pulled : totals(feed.id);
     total =
       total === undefined || expected === undefined

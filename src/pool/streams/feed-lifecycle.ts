@@ -24,7 +24,7 @@ export interface FeedPool extends ByteLimitOptions {
   readonly dispatcher: Dispatcher;
   readonly membership: PoolMembership;
   /** Maximum number of unsettled tasks that a feed requests from its source. */
-  readonly window: number;
+  readonly maxUnsettled: number;
   /** Limits for schedulers that run in threads of their own. */
   readonly patience: SourceStartOptions;
   queue(kind: QueueKind): TaskQueue;
@@ -321,7 +321,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
         id,
         solver: request.solver,
         queue: pool.queue(request.queue),
-        window: pool.window,
+        maxUnsettled: pool.maxUnsettled,
         growsWithSlots: request.growsWithSlots,
         adopt: reuse ? (task) => reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),

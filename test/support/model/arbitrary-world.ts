@@ -44,7 +44,7 @@ const arbitraryFeed = (maxTasks: number): fc.Arbitrary<(name: string) => FeedScr
   fc
     .record({
       tasks: fc.array(nameless, { maxLength: maxTasks, size: 'max' }),
-      window: fc.integer({ min: 1, max: 20 }),
+      maxUnsettled: fc.integer({ min: 1, max: 20 }),
       resultCapacity: fc.oneof(fc.integer({ min: 1, max: 6 }), fc.constant(1000)),
       maxAttempts: fc.integer({ min: 1, max: 4 }),
       limit: fc.constantFrom('none' as const, 'limited' as const),

@@ -80,7 +80,7 @@ export class Books {
       id,
       count,
     }));
-    must(feed.credits + unsettled(feed) === feed.window, 'no more is asked for than there is room for', () => ({
+    must(feed.credits + unsettled(feed) === feed.maxUnsettled, 'no more is asked for than there is room for', () => ({
       id,
       count,
     }));
@@ -96,7 +96,7 @@ export class Books {
       .slice(0, first + tasks.length - ledger.firstOpenLease)
       .filter((entry) => entry !== undefined);
     const mayWait =
-      !state.rateWindow && ledger.abandoned.size === 0 && (state.canSeeRunning || tasks[0]?.timeout === undefined);
+      !state.rateLimiter && ledger.abandoned.size === 0 && (state.canSeeRunning || tasks[0]?.timeout === undefined);
     must(
       state.windows !== undefined || mayWait || ahead.length <= state.concurrency,
       'nothing waits behind what was abandoned, nor with a limit that nobody could count, nor where its begin is counted',
@@ -130,11 +130,11 @@ export class Books {
     });
   }
 
-  private keepRate({ rateWindow, now }: PlanState, count: number): void {
-    if (!rateWindow) return;
+  private keepRate({ rateLimiter, now }: PlanState, count: number): void {
+    if (!rateLimiter) return;
     for (let i = 0; i < count; i++) this.handOuts.push(now);
-    const lately = this.handOuts.filter((at) => at + rateWindow.perMs > now).length;
-    must(lately <= rateWindow.limit, 'no more is handed out in a time than may be', () => this.handOuts);
+    const lately = this.handOuts.filter((at) => at + rateLimiter.perMs > now).length;
+    must(lately <= rateLimiter.limit, 'no more is handed out in a time than may be', () => this.handOuts);
   }
 
   private settle(task: Task, fate: Fate, feed: number): void {

@@ -86,13 +86,13 @@ export function copyPlan(state: PlanState): PlanState {
     const feed = feeds.get(state.unranked.at(at).id);
     if (feed) unranked.add(feed);
   }
-  const pace = state.rateWindow && {
-    ...state.rateWindow,
-    recent: state.rateWindow.recent.map((each) => ({ ...each })),
+  const pace = state.rateLimiter && {
+    ...state.rateLimiter,
+    recent: state.rateLimiter.recent.map((each) => ({ ...each })),
   };
   return {
     ...state,
-    rateWindow: pace,
+    rateLimiter: pace,
     workers,
     feeds,
     closedFeedCounts: { ...state.closedFeedCounts },

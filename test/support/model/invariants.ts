@@ -154,7 +154,7 @@ function checkAccount({ id, inFlight, chargedMs, estimatedInFlightMs, unmeasured
 function checkBounds(feed: Feed): void {
   const {
     credits,
-    window,
+    maxUnsettled,
     sourceOpen,
     resultCapacity,
     inFlight,
@@ -166,13 +166,17 @@ function checkBounds(feed: Feed): void {
   } = feed;
   const unsettled = feed.queue.size + inFlight + waitingRetry.size;
   const settled = pulled + enqueued - unsettled;
-  const facts = () => ({ feed: feed.id, credits, window, pulled, enqueued, settled, sourceOpen });
+  const facts = () => ({ feed: feed.id, credits, maxUnsettled, pulled, enqueued, settled, sourceOpen });
   must(Number.isInteger(credits) && credits >= 0, 'credits are not negative', facts);
   must(sourceOpen || credits === 0, 'a closed source has no credit', facts);
-  must(pulled + credits - settled <= window, 'pulled − settled ≤ window, with every credit used', facts);
+  must(pulled + credits - settled <= maxUnsettled, 'pulled − settled ≤ maxUnsettled, with every credit used', facts);
   // Children take no credit, so they may exceed the window. Without children, both bounds are the same.
-  must(!sourceOpen || draining || credits + unsettled >= window, 'every credit that there is room for is given', facts);
-  must(enqueued > 0 || credits + unsettled <= window, 'credits ≤ window − unsettled', facts);
+  must(
+    !sourceOpen || draining || credits + unsettled >= maxUnsettled,
+    'every credit that there is room for is given',
+    facts,
+  );
+  must(enqueued > 0 || credits + unsettled <= maxUnsettled, 'credits ≤ maxUnsettled − unsettled', facts);
   const places = inFlight + feed.outstandingResultCredit + unconsumed + keptPlaces(feed);
   must(places <= resultCapacity, 'results have room before they exist, and keep it', () => ({
     feed: feed.id,
@@ -234,16 +238,16 @@ function checkLiveness(state: PlanState): void {
     if (feed.isCoalescing) return waitsInVain(state, feed);
     return nextReadyTask(feed, Math.max(0, freePlaces(feed))) !== undefined;
   });
-  const isHeldUp = waiting.length > 0 && !state.paused && state.rateWindow?.count === state.rateWindow?.limit;
+  const isHeldUp = waiting.length > 0 && !state.paused && state.rateLimiter?.count === state.rateLimiter?.limit;
   must(
-    !state.rateWindow ||
+    !state.rateLimiter ||
       state.router?.timers.least !== undefined ||
       (state.wakeAt !== undefined) === isHeldUp ||
       [...state.feeds.values()].some((feed) => feed.isCoalescing),
     'the pool is woken when it may hand out again, if somebody waits for that',
-    () => ({ wakeAt: state.wakeAt, pace: state.rateWindow, waiting: waiting.length }),
+    () => ({ wakeAt: state.wakeAt, pace: state.rateLimiter, waiting: waiting.length }),
   );
-  if (waiting.length === 0 || state.paused || (state.rateWindow && isHeldUp)) return;
+  if (waiting.length === 0 || state.paused || (state.rateLimiter && isHeldUp)) return;
   const suspects = waiting.some((feed) =>
     [1, freePlaces(feed)].some((room) => feed.queue.peek(Math.max(0, room))?.suspect),
   );

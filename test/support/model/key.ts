@@ -80,10 +80,10 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     const begun = books.begun[id] ? '' : id > (books.latest[feed] ?? -1) ? 'n' : 'v';
     return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${begun}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
   };
-  const { rateWindow, now, wakeAt, reviewAt } = state;
+  const { rateLimiter, now, wakeAt, reviewAt } = state;
   const ahead = (at: number): string => (at - now).toFixed(3);
   let key = when(state.paused, 'z');
-  if (rateWindow) key += rateWindow.recent.map(({ at, count }) => `${ahead(at)}x${count}`).join();
+  if (rateLimiter) key += rateLimiter.recent.map(({ at, count }) => `${ahead(at)}x${count}`).join();
   if (wakeAt !== undefined) key += `~${ahead(wakeAt)}`;
   if (reviewAt !== undefined) key += `^${ahead(reviewAt)}`;
   for (const {

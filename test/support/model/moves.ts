@@ -129,7 +129,7 @@ export function mishaps(world: World): Move[] {
       moves.push({ type: 'task-cancelled', feed: id, index });
   }
   if (!world.script.mission && !world.ending) moves.push({ type: 'pool-closes' });
-  if (world.budget.moments > 0 && (world.plan.rateWindow?.count || world.plan.router || world.plan.windows))
+  if (world.budget.moments > 0 && (world.plan.rateLimiter?.count || world.plan.router || world.plan.windows))
     moves.push({ type: 'time-passes' });
   // A mission may still pause after its scheduler has ended.
   const mayPause = !world.plan.paused && !world.finished && (world.script.mission || !world.ending);

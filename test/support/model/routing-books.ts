@@ -139,7 +139,7 @@ export class RoutingBooks {
     if (routed.ready > 0) return;
     if (state.router?.passing.has(id)) {
       const dueAt = (routed.peek(resultRoom(feed))?.queuedAt ?? state.now) + patience;
-      const isWoken = state.wakeAt !== undefined && (state.wakeAt <= dueAt || state.rateWindow !== undefined);
+      const isWoken = state.wakeAt !== undefined && (state.wakeAt <= dueAt || state.rateLimiter !== undefined);
       must(dueAt > state.now && isWoken, 'a task waits for its worker only with patience', () => id);
       this.seen.add('patience');
       return;

@@ -92,8 +92,8 @@ export async function runGraph(plan: GraphPlan, random: Random): Promise<GraphRe
     must(pulled + enqueued === queued + inFlight + waitingRetry + done + failed + cancelled, 'conservation');
   });
   const source = tinySource(plan.nodes, plan.pace, random);
-  const window = queueCapacity + size.max * concurrency;
-  const outcomes = await openStream(core, plan, { random, must, source, window, resultCapacity });
+  const maxUnsettled = queueCapacity + size.max * concurrency;
+  const outcomes = await openStream(core, plan, { random, must, source, maxUnsettled, resultCapacity });
   const farewell = await new Promise<Ending>((resolve) => core.close(resolve));
   clock.stop();
   watching.unsubscribe();
@@ -115,7 +115,7 @@ interface Around {
   readonly random: Random;
   readonly must: (holds: boolean, invariant: string) => void;
   readonly source: TinySource;
-  readonly window: number;
+  readonly maxUnsettled: number;
   readonly resultCapacity: number;
 }
 
@@ -137,7 +137,7 @@ function openStream(core: PoolCore, plan: GraphPlan, around: Around): Promise<Ou
         around.source.open({
           next(nodes) {
             const settled = [...tasks.values()].filter(({ value }) => (value as Node).isRoot).length;
-            around.must(around.source.taken - settled <= around.window, 'pulled − settled ≤ window');
+            around.must(around.source.taken - settled <= around.maxUnsettled, 'pulled − settled ≤ maxUnsettled');
             sink.next(nodes);
           },
           end: () => sink.end(),

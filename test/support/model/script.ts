@@ -28,7 +28,7 @@ export interface TaskScript {
 export interface FeedScript {
   readonly tasks: readonly TaskScript[];
   /** Maximum number of unsettled tasks that the source may be asked for. */
-  readonly window: number;
+  readonly maxUnsettled: number;
   readonly resultCapacity: number;
   readonly maxAttempts: number;
   /** Whether attempts have a time limit. */
@@ -102,7 +102,7 @@ export const task = (name: string, more: Partial<TaskScript> = {}): TaskScript =
 
 export const feed = (tasks: readonly TaskScript[], more: Partial<FeedScript> = {}): FeedScript => ({
   tasks,
-  window: 4,
+  maxUnsettled: 4,
   resultCapacity: 1000,
   maxAttempts: 3,
   limit: 'none',

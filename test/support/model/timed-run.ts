@@ -11,7 +11,7 @@ export interface TimedPlan {
   readonly workers: number;
   readonly concurrency: number;
   readonly batch: 'auto' | number;
-  readonly window: number;
+  readonly maxUnsettled: number;
   readonly timeout: number | undefined;
   readonly grace: number;
   readonly stopTimeout: number;
@@ -72,7 +72,7 @@ export function runTimed(plan: TimedPlan): TimedRecord {
   const timedOutAfter: number[] = [];
   const workers = new Map<number, TimedWorker>();
   const ending = new Set<number>();
-  const { concurrency, batch, grace, stopTimeout, latency, sees, retry, timeout, window } = plan;
+  const { concurrency, batch, grace, stopTimeout, latency, sees, retry, timeout, maxUnsettled } = plan;
   let nextWorker = 1;
   let isOver = false;
   let settledAt = 0;
@@ -171,7 +171,7 @@ export function runTimed(plan: TimedPlan): TimedRecord {
 
   for (let i = 0; i < plan.workers; i++) join();
   const hasTimeouts = timeout !== undefined;
-  const config = { window, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
+  const config = { maxUnsettled, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
   dispatcher.open({ id: 1, queue: new FifoQueue(), ...config }, ports);
   const { cancelAt } = plan;
   if (cancelAt !== undefined)

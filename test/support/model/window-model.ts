@@ -121,7 +121,7 @@ function checkLedger(state: PlanState, windows: WindowState): void {
 function checkProgress(state: PlanState, { waiting }: WindowState, { window }: WorldScript): void {
   const feeds = [...state.feeds.values()];
   const isIdle = [...state.workers.values()].some(({ accepting, unanswered }) => accepting && unanswered === 0);
-  const isHeld = state.paused || (state.rateWindow?.count && state.wakeAt !== undefined);
+  const isHeld = state.paused || (state.rateLimiter?.count && state.wakeAt !== undefined);
   if (!isIdle || isHeld || feeds.some(({ pendingPulls }) => pendingPulls > 0)) return;
   must(waiting.full.size === 0, 'a full window does not wait', () => state.now);
   for (const feed of feeds) {

@@ -128,7 +128,7 @@ export class World implements CrewModelEvents {
     const feed = this.feed(id);
     feed.phase = 'open';
     feed.member = 'busy';
-    const { window, resultCapacity, maxAttempts, limit, rerun, ordered } = feed.script;
+    const { maxUnsettled, resultCapacity, maxAttempts, limit, rerun, ordered } = feed.script;
     const hasTimeouts = limit === 'limited';
     const timeout = hasTimeouts ? LIMIT_MS : undefined;
     this.dispatch({
@@ -136,7 +136,7 @@ export class World implements CrewModelEvents {
       feed: {
         id,
         queue: makeQueue({ ranked: false, keyed: false, ordered, routing: feed.script.routing }),
-        window,
+        maxUnsettled,
         resultCapacity,
         maxAttempts,
         timeout,

@@ -85,7 +85,7 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     3300,
   ],
   ['the consumer is slow', world([feed([parent, b, c], { consumer: 'slow' })], { batch: 2 }), 3800],
-  ['the source has one credit at a time', world([feed([parent, b, c], { window: 1 })], { losses: 1 }), 470],
+  ['the source has one credit at a time', world([feed([parent, b, c], { maxUnsettled: 1 })], { losses: 1 }), 470],
   ['the scheduler is drained', world([feed([parent, b, c], { mayDrain: true })]), 540],
   [
     'the scheduler is drained and a worker is lost',

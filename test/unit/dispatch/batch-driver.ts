@@ -40,7 +40,7 @@ export class Sharing {
   open(feed: number, service: Service, limit = 2000): void {
     this.services.set(feed, service);
     this.given.set(feed, 0);
-    this.carryOut(this.planning.open(feed, { window: limit, resultCapacity: Number.POSITIVE_INFINITY }));
+    this.carryOut(this.planning.open(feed, { maxUnsettled: limit, resultCapacity: Number.POSITIVE_INFINITY }));
   }
 
   /** Adds individual tasks to a feed. */

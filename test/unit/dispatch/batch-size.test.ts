@@ -14,15 +14,24 @@ function standing(config: {
   workers?: number;
   queued: number;
   inHand?: number;
-  window?: number;
+  maxUnsettled?: number;
   sourceOpen?: boolean;
   seesRunning?: boolean;
   learnt?: (feed: Feed, state: PlanState) => void;
 }): () => number {
-  const { batch, concurrency = 1, workers = 2, queued, inHand = 0, window = 1000, sourceOpen = true, learnt } = config;
+  const {
+    batch,
+    concurrency = 1,
+    workers = 2,
+    queued,
+    inHand = 0,
+    maxUnsettled = 1000,
+    sourceOpen = true,
+    learnt,
+  } = config;
   const { seesRunning = true } = config;
   const planning = new Planning({ batch, concurrency, canSeeRunning: seesRunning });
-  planning.open(1, { window });
+  planning.open(1, { maxUnsettled });
   planning.pulled(1, ...new Array<number>(queued).fill(0));
   const feed = planning.feed(1);
   learnt?.(feed, planning.state);
@@ -147,17 +156,17 @@ describe('a share', () => {
   });
 
   test('is whatever waits ahead of need where nobody can be asked for more, if it is worth a message or as much as the worker has', () => {
-    const calls = { batch: 'auto', queued: 1, inHand: 2, window: 0 } as const;
+    const calls = { batch: 'auto', queued: 1, inHand: 2, maxUnsettled: 0 } as const;
     expect(standing({ ...calls, learnt: grown(0.5) })()).toBeGreaterThan(0);
     expect(standing({ ...calls, learnt: grown(0.05) })()).toBe(0);
     expect(standing({ ...calls, queued: 2, learnt: grown(0.05) })()).toBeGreaterThan(0);
     expect(standing({ ...calls, inHand: 1, learnt: grown(0.05) })()).toBeGreaterThan(0);
-    expect(standing({ ...calls, window: 1000, learnt: grown(0.5) })()).toBe(0);
+    expect(standing({ ...calls, maxUnsettled: 1000, learnt: grown(0.5) })()).toBe(0);
   });
 
   test('is nothing ahead of need while what moves with a call could not be taken back from behind a long one', () => {
     const planning = new Planning({ batch: 'auto' });
-    planning.open(1, { window: 0 });
+    planning.open(1, { maxUnsettled: 0 });
     planning.ready(1);
     const call = (moves: boolean): string[] =>
       leases(
@@ -192,7 +201,7 @@ describe('a share', () => {
 
   test('is whole again soon after batches were cut up: a worker has two in hand, not many small ones', () => {
     const planning = new Planning({ batch: 8 });
-    planning.open(1, { window: 1000 });
+    planning.open(1, { maxUnsettled: 1000 });
     planning.pulled(1, ...new Array<number>(900).fill(0));
     const sizes = (commands: readonly Command[]): number[] =>
       ofType(commands, 'lease').map(({ tasks }) => tasks.length);

@@ -6,7 +6,7 @@ import { leases, Planning } from './plan-driver.js';
 /** A batch needs ten tasks to be worth a message. All requested tasks have come, and worker 1 has most of them. */
 function keepingUp(waiting: number): Planning {
   const planning = new Planning({ batch: 40 });
-  planning.open(1, { window: 40 + waiting });
+  planning.open(1, { maxUnsettled: 40 + waiting });
   planning.feed(1).serviceMs = 0.01;
   planning.ready(1);
   planning.pulled(1, ...Array.from({ length: 40 }, (_, i) => i));

@@ -32,7 +32,7 @@ function setUp() {
     {
       id: 1,
       queue: makeQueue({ ranked: true, keyed: true, ordered: false }),
-      window: 100,
+      maxUnsettled: 100,
       resultCapacity: 100,
       maxAttempts: 3,
       timeout: undefined,

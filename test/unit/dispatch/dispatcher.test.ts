@@ -59,7 +59,7 @@ class Desk {
   open(ports: Partial<FeedPorts> = {}, config: Partial<FeedConfig> = {}): void {
     const { log } = this;
     this.dispatcher.open(
-      { id: 1, queue: new FifoQueue(), window: 100, resultCapacity: 100, maxAttempts: 3, ...NO_LIMIT, ...config },
+      { id: 1, queue: new FifoQueue(), maxUnsettled: 100, resultCapacity: 100, maxAttempts: 3, ...NO_LIMIT, ...config },
       {
         source: { request: (count) => log.push(`request ${count}`), close: () => log.push('close'), dropped: 0 },
         timed: false,
@@ -114,7 +114,7 @@ class Desk {
 describe('a dispatcher', () => {
   test('asks the source, sends what comes, delivers what is answered, and says when it is over', () => {
     const desk = new Desk();
-    desk.open({}, { window: 2 });
+    desk.open({}, { maxUnsettled: 2 });
     desk.pull('a');
     desk.end();
     desk.answer(0, ['A']);
@@ -235,7 +235,7 @@ describe('a dispatcher', () => {
         // A stream opens while another one is ending.
         dispatcher.apply({
           type: 'feed-opened',
-          feed: { id: 2, queue: new FifoQueue(), window: 1, resultCapacity: 1, maxAttempts: 1, ...NO_LIMIT },
+          feed: { id: 2, queue: new FifoQueue(), maxUnsettled: 1, resultCapacity: 1, maxAttempts: 1, ...NO_LIMIT },
         });
       },
       over: () => seen.push(dispatcher.isQuiet),
@@ -266,7 +266,7 @@ describe('a dispatcher', () => {
           return 1;
         },
       },
-      { window: 2 },
+      { maxUnsettled: 2 },
     );
     for (let lease = 0; lease < 5; lease++) desk.answer(lease, ['done']);
     expect(dispatcher.state.closedFeedCounts).toMatchObject({ pulled: given, done: given });
@@ -275,7 +275,7 @@ describe('a dispatcher', () => {
 
   test('closes the source of a drained stream once, and goes on to the end', () => {
     const desk = new Desk();
-    desk.open({}, { window: 2 });
+    desk.open({}, { maxUnsettled: 2 });
     desk.pull('a');
     desk.dispatcher.apply({ type: 'feed-drained', feed: 1 });
     desk.dispatcher.apply({ type: 'feed-drained', feed: 1 });

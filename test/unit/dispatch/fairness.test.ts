@@ -125,8 +125,8 @@ describe('a lone call among a stream without an end', () => {
 
   test('does not wait behind a long task of another stream while it could find empty hands', () => {
     const planning = new Planning({ batch: 'auto' });
-    planning.open(1, { window: 0 });
-    planning.open(CALLS, { window: 0 });
+    planning.open(1, { maxUnsettled: 0 });
+    planning.open(CALLS, { maxUnsettled: 0 });
     planning.ready(1);
     planning.pulled(CALLS, 'short');
     planning.answered(1, { first: 0, ranMs: 0.1 });

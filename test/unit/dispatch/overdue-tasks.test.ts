@@ -5,7 +5,7 @@ import { ofType, Planning } from './plan-driver.js';
 /** One worker that was sent `count` tasks at time 0, after tasks that were short. */
 function holding(count: number, config: Partial<PlanConfig> = {}): Planning {
   const planning = new Planning({ batch: 'auto', ...config });
-  planning.open(1, { window: 0 });
+  planning.open(1, { maxUnsettled: 0 });
   planning.ready(1);
   planning.pulled(1, 'short');
   planning.answered(1, { first: 0, ranMs: 0.001 });

@@ -6,7 +6,7 @@ import { leases, ofType, Planning } from './plan-driver.js';
 /** Creates a pool with one stream that is paused while a worker has the first task in hand. */
 function paused(): Planning {
   const planning = new Planning();
-  planning.open(1, { window: 4 });
+  planning.open(1, { maxUnsettled: 4 });
   planning.ready(1);
   planning.pulled(1, 'a', 'b');
   expect(planning.apply({ type: 'paused' })).toEqual([]);
@@ -21,7 +21,7 @@ describe('a pool that is paused', () => {
     expect(leases(planning.pulled(1, 'c'))).toEqual([]);
   });
 
-  test('delivers what was in hand, and asks the source until the window is full', () => {
+  test('delivers what was in hand, and asks the source until the bound is reached', () => {
     const planning = paused();
     const commands = planning.answered(1, { first: 0 });
     expect(ofType(commands, 'deliver')).toHaveLength(1);

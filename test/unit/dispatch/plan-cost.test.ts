@@ -71,7 +71,7 @@ test('a pool that is paused looks at each stream when that changes, and not at a
 /** Each queued task counts the reads of its `id`, which a search for a task needs. */
 test('a call that is cancelled is found without a look at those that wait with it', () => {
   const planning = new Planning();
-  planning.open(1, { window: 0 });
+  planning.open(1, { maxUnsettled: 0 });
   let reads = 0;
   for (let i = 0; i < MANY; i++) planning.pulled(1, i);
   const { queue } = planning.feed(1);
@@ -93,7 +93,7 @@ test('a call that is cancelled is found without a look at those that wait with i
 
 test('many workers that are busy are not asked one by one with each event', () => {
   const planning = new Planning();
-  planning.open(1, { window: 10 * MANY, resultCapacity: 10 * MANY });
+  planning.open(1, { maxUnsettled: 10 * MANY, resultCapacity: 10 * MANY });
   planning.feed(1).serviceMs = 1000;
   for (let id = 1; id <= MANY; id++) planning.ready(id);
   planning.pulled(1, ...Array.from({ length: 2 * MANY }, (_, i) => i));

@@ -52,7 +52,7 @@ export class Planning {
   open(id: number, config: Partial<FeedConfig> = {}): Command[] {
     const { timeout } = config;
     const hasTimeouts = timeout !== undefined;
-    const limits = { window: 100, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
+    const limits = { maxUnsettled: 100, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
     const feed = { id, queue: new FifoQueue(), ...limits, ...config };
     return this.apply({ type: 'feed-opened', feed });
   }

@@ -27,9 +27,9 @@ describe('what has happened together', () => {
 });
 
 describe('a stream', () => {
-  test('asks its source for as much as its window holds, and again for each task that is settled', () => {
+  test('asks its source for as many tasks as may be unsettled, and again for each task that is settled', () => {
     const planning = new Planning();
-    expect(ofType(planning.open(1, { window: 3 }), 'pull')).toMatchObject([{ count: 3 }]);
+    expect(ofType(planning.open(1, { maxUnsettled: 3 }), 'pull')).toMatchObject([{ count: 3 }]);
     planning.ready(1);
     expect(ofType(planning.pulled(1, 'a', 'b'), 'pull')).toEqual([]);
     expect(ofType(planning.answered(1, { first: 0 }), 'pull')).toMatchObject([{ count: 1 }]);
@@ -38,7 +38,7 @@ describe('a stream', () => {
 
   test('asks for less while child tasks take the room', () => {
     const planning = new Planning();
-    planning.open(1, { window: 2 });
+    planning.open(1, { maxUnsettled: 2 });
     planning.ready(1);
     planning.pulled(1, 'parent');
     expect(ofType(planning.answered(1, { first: 0, children: [[0, ['x', 'y', 'z']]] }), 'pull')).toEqual([]);
@@ -76,7 +76,7 @@ describe('a stream', () => {
 
   test('that is drained asks for no more, takes what is still on its way, and is over when its source is closed', () => {
     const planning = new Planning();
-    planning.open(1, { window: 2 });
+    planning.open(1, { maxUnsettled: 2 });
     planning.ready(1);
     planning.pulled(1, 'before');
     const drained = planning.apply({ type: 'feed-drained', feed: 1 });
@@ -120,7 +120,7 @@ function taskInHand(planning: Planning) {
 describe('dispatch', () => {
   test('hands out in pull order, one batch to each whose hands are empty, then one batch ahead', () => {
     const planning = new Planning({ batch: 2 });
-    planning.open(1, { window: 8 });
+    planning.open(1, { maxUnsettled: 8 });
     planning.pulled(1, ...'abcdefgh');
     expect(leases(planning.ready(1))).toEqual(['1: a b', '1: c d']);
     expect(leases(planning.ready(2))).toEqual(['2: e f', '2: g h']);
@@ -139,7 +139,7 @@ describe('dispatch', () => {
 
   test('fills every place of workers that have several, though only few tasks come', () => {
     const planning = new Planning({ concurrency: 3 });
-    planning.open(1, { window: 1000 });
+    planning.open(1, { maxUnsettled: 1000 });
     planning.ready(1);
     expect(leases(planning.pulled(1, 'a'))).toEqual(['1: a']);
     expect(leases(planning.pulled(1, 'b'))).toEqual(['1: b']);
@@ -149,7 +149,7 @@ describe('dispatch', () => {
 
   test('fills every place at the end, too', () => {
     const planning = new Planning({ concurrency: 20 });
-    planning.open(1, { window: 1000 });
+    planning.open(1, { maxUnsettled: 1000 });
     planning.pulled(1, ...new Array<string>(20).fill('x'));
     planning.ended(1);
     planning.ready(1);
@@ -242,7 +242,7 @@ describe('an answer', () => {
 
   test('leaves before the user hears of results, so that nobody waits for a handler', () => {
     const planning = new Planning();
-    planning.open(1, { window: 2 });
+    planning.open(1, { maxUnsettled: 2 });
     planning.ready(1);
     planning.pulled(1, 'a', 'b');
     expect(planning.answered(1, { first: 0 }).map(({ type }) => type)).toEqual(['lease', 'deliver', 'pull']);
@@ -252,7 +252,7 @@ describe('an answer', () => {
 describe('a worker that is lost', () => {
   test('costs what it was running an attempt; what waited in its hands goes back unharmed, in order', () => {
     const planning = new Planning({ batch: 4 });
-    planning.open(1, { window: 4 });
+    planning.open(1, { maxUnsettled: 4 });
     planning.ready(1);
     planning.pulled(1, ...'abcd');
     planning.lost(1, [1]);
@@ -317,7 +317,7 @@ describe('a worker that is lost', () => {
 describe('a suspect', () => {
   test('runs alone, and what came after it follows when it has answered', () => {
     const planning = new Planning({ batch: 2 });
-    planning.open(1, { window: 4 });
+    planning.open(1, { maxUnsettled: 4 });
     planning.ready(1);
     planning.pulled(1, ...'abcd');
     planning.lost(1, [0]);
@@ -327,7 +327,7 @@ describe('a suspect', () => {
 
   test('waits for empty hands', () => {
     const planning = new Planning({ batch: 2 });
-    planning.open(1, { window: 3 });
+    planning.open(1, { maxUnsettled: 3 });
     planning.ready(1);
     planning.ready(2);
     planning.pulled(1, 'a');
@@ -393,7 +393,7 @@ describe('cancelling', () => {
     ['waiting for its retry', 0, ['forget-retry']],
   ])('a task that is %s settles that task and no other', (_where, index, besides) => {
     const planning = new Planning();
-    planning.open(1, { window: 3 });
+    planning.open(1, { maxUnsettled: 3 });
     planning.ready(1);
     planning.pulled(1, 'a', 'b', 'c');
     planning.answered(1, { first: 0, failed: [[0, 50]] });
@@ -406,7 +406,7 @@ describe('cancelling', () => {
 
   test('a task settles its children too, in as many hands as they are', () => {
     const planning = new Planning();
-    planning.open(1, { window: 1 });
+    planning.open(1, { maxUnsettled: 1 });
     planning.ready(1);
     planning.ready(2);
     planning.pulled(1, 'parent');
@@ -453,7 +453,7 @@ describe('a task that has timed out', () => {
 
   test('holds up nobody who is not in its worker already: nothing more is put behind it', () => {
     const planning = new Planning({ batch: 4 });
-    planning.open(1, { window: 100 });
+    planning.open(1, { maxUnsettled: 100 });
     planning.ready(1);
     planning.pulled(1, 'a');
     planning.timedOut(1, 0);

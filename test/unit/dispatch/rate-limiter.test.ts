@@ -9,10 +9,10 @@ import type { PlanConfig } from '../../../src/dispatch/plan/model/plan-state.js'
 import {
   confirmSent,
   expireOld,
-  newRateWindow,
+  newRateLimiter,
   nextAllowedAt,
   recordAssigned,
-  remainingInWindow,
+  remainingByRate,
 } from '../../../src/dispatch/plan/model/rate-limiter.js';
 import { wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
@@ -102,13 +102,13 @@ describe('a pool with a rate', () => {
 });
 
 test('a hand-out counts from when it was sent, however long that took', () => {
-  const pace = newRateWindow({ limit: 1, perMs: 100 });
+  const pace = newRateLimiter({ limit: 1, perMs: 100 });
   recordAssigned(pace, 1, 10);
   confirmSent(pace, 15);
   expireOld(pace, 110);
-  expect([remainingInWindow(pace), nextAllowedAt(pace)]).toEqual([0, 115]);
+  expect([remainingByRate(pace), nextAllowedAt(pace)]).toEqual([0, 115]);
   expireOld(pace, 115);
-  expect([remainingInWindow(pace), nextAllowedAt(pace)]).toEqual([1, undefined]);
+  expect([remainingByRate(pace), nextAllowedAt(pace)]).toEqual([1, undefined]);
 });
 
 /** Runs the real dispatcher in virtual time. Returns the time of each dispatched attempt and of the last timer. */
@@ -151,7 +151,7 @@ function run(rate: Rate, runsMs: readonly number[], workers: number, concurrency
     {
       id: 1,
       queue: new FifoQueue(),
-      window: 1000,
+      maxUnsettled: 1000,
       resultCapacity: 1000,
       maxAttempts: 3,
       timeout: undefined,

@@ -73,7 +73,7 @@ export function streamBudgets(
     const { state } = dispatcher;
     const task = taskOf(state.workers.get(slot), lease);
     const feed = task && state.feeds.get(task.feed);
-    if (!feed || feed.window === 0) return;
+    if (!feed || feed.maxUnsettled === 0) return;
     const budget =
       budgets.get(feed) ??
       new ResultBudget({

@@ -48,7 +48,7 @@ export function resize(state: PlanState, by: number): void {
 
 function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
   if (feed.growsWithSlots) feed.resultCapacity = Math.max(feed.resultCapacity, 2 * addedSlots);
-  if (feed.window > 0) feed.window += slots;
+  if (feed.maxUnsettled > 0) feed.maxUnsettled += slots;
   if (feed.slots !== undefined) feed.slots += slots;
   if (feed.byteLimit) feed.byteLimit.slots += slots;
 }
@@ -58,12 +58,12 @@ function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
  * shape discards the code that was compiled for the old one.
  */
 function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows'], lane: Lane | undefined): Feed {
-  const { id, queue, window, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
+  const { id, queue, maxUnsettled, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
   return {
     id,
     solver: config.solver,
     queue: windows ? new WindowQueue(queue, windows.waiting) : queue,
-    window,
+    maxUnsettled,
     resultCapacity,
     resultBytes: config.resultBytes,
     slots: config.slots,
@@ -134,7 +134,7 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
   if (event.taskBytes) recordTaskBytes(feed, event.taskBytes, values.length, unsettled(feed));
   // Duplicates leave the queue without being sent.
   if (feed.movingTasks && unsettled(feed) === feed.inFlight) feed.movingTasks = undefined;
-  if (feed.window === 0 && event.marks?.[0]?.priority && !state.rankedCalls)
+  if (feed.maxUnsettled === 0 && event.marks?.[0]?.priority && !state.rankedCalls)
     for (const each of state.feeds.values()) rankCalls(state, each);
   queueTasks(state, feed, event, commands);
 }
@@ -170,7 +170,7 @@ export function addChildren(
   const feed = changeFeed(state, parent.feed);
   if (!feed) return;
   const { index } = parent;
-  const { timeout } = feed.window === 0 ? parent : feed;
+  const { timeout } = feed.maxUnsettled === 0 ? parent : feed;
   const cancellable = feed.families.has(index);
   const tasks: Task[] = [];
   for (let i = 0; i < values.length; i++) {

@@ -21,7 +21,7 @@ export interface ByteLimit {
 /** What the limit must know about a feed. */
 interface Feed {
   readonly byteLimit?: ByteLimit | undefined;
-  readonly window: number;
+  readonly maxUnsettled: number;
   readonly inFlight: number;
   readonly batch: number;
   readonly queue: { readonly ready: number };
@@ -32,7 +32,7 @@ interface Feed {
 export function roomByBytes(feed: Feed, unsettled: number): number {
   const { byteLimit, taskBytes } = feed;
   if (taskBytes === 0 && byteLimit?.startsSlowly) return byteLimit.slots + 1 - unsettled;
-  if (!byteLimit || !isLimitedByBytes(feed, taskBytes)) return feed.window;
+  if (!byteLimit || !isLimitedByBytes(feed, taskBytes)) return feed.maxUnsettled;
   const { bytes, slots, followsWorkers } = byteLimit;
   const room = slots + Math.max(1, Math.floor(bytes / taskBytes)) - unsettled;
   if (!followsWorkers) return room;
@@ -43,13 +43,13 @@ export function roomByBytes(feed: Feed, unsettled: number): number {
 }
 
 /** Whether so many short tasks wait that the source can be asked after a later answer, for more of them at once. */
-export const isWellStocked = ({ byteLimit, batch, inFlight, queue, window }: Feed): boolean =>
-  byteLimit?.followsWorkers === true && batch > 1 && inFlight > 0 && queue.ready > Math.max(STOCK, window / 2);
+export const isWellStocked = ({ byteLimit, batch, inFlight, queue, maxUnsettled }: Feed): boolean =>
+  byteLimit?.followsWorkers === true && batch > 1 && inFlight > 0 && queue.ready > Math.max(STOCK, maxUnsettled / 2);
 
-/** Whether a whole window of tasks of this size would be too much. */
-export const isLimitedByBytes = ({ byteLimit, window }: Feed, taskBytes: number): boolean =>
+/** Whether `maxUnsettled` tasks of this size would be too much. */
+export const isLimitedByBytes = ({ byteLimit, maxUnsettled }: Feed, taskBytes: number): boolean =>
   byteLimit !== undefined &&
-  (taskBytes * window > byteLimit.bytes || (byteLimit.followsWorkers && taskBytes > SMALL_TASK_BYTES));
+  (taskBytes * maxUnsettled > byteLimit.bytes || (byteLimit.followsWorkers && taskBytes > SMALL_TASK_BYTES));
 
 /** Updates the estimated size of a task. It grows at once, and shrinks as smaller tasks replace those that are unsettled. */
 export function recordTaskBytes(feed: Feed, bytes: number, count: number, unsettled: number): void {

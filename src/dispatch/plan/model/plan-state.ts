@@ -9,7 +9,7 @@ import type { Router } from '../../queue/routing/router.js';
 import type { RoutingQueue } from '../../queue/routing/routing-queue.js';
 import type { Lane } from './lanes.js';
 import { type ByteLimit, isWellStocked, roomByBytes } from './look-ahead.js';
-import { newRateWindow, type RateWindow } from './rate-limiter.js';
+import { newRateLimiter, type RateLimiter } from './rate-limiter.js';
 import type { ResultOrder } from './result-order.js';
 import type { Families } from './task-families.js';
 import { newWindowState, type WindowRules } from './window-state.js';
@@ -25,8 +25,8 @@ export interface FeedConfig {
   /** Only workers with this label get its tasks. Ignored unless the pool `hasLabels`. */
   readonly label?: string | undefined;
   queue: TaskQueue;
-  /** Maximum number of unsettled tasks, including those requested from the source. */
-  window: number;
+  /** Maximum number of unsettled tasks, including those requested from the source. 0 for calls, which have none. */
+  maxUnsettled: number;
   /** Undefined if the size of tasks does not matter. */
   readonly byteLimit?: ByteLimit | undefined;
   /** Gives each task of the source its index and its earlier attempts, in a run that other controllers have begun. */
@@ -88,7 +88,7 @@ export interface Feed extends FeedConfig {
   retried: number;
   /** Results that the consumer has not taken yet. */
   unconsumed: number;
-  /** Tasks whose outcome has no result, and waits for the consumer. They keep their place in the window. */
+  /** Tasks whose outcome has no result, and waits for the consumer. They still count against `maxUnsettled`. */
   untold: number;
   /** Room for results that is not to be used, because the server of a pool over many machines could not hold them. */
   withheld: number;
@@ -254,7 +254,7 @@ export interface PlanState extends Lane {
   /** Set once waiting tasks are to be cancelled, with the reason; undefined before. */
   cancelWaiting: { readonly reason: unknown } | undefined;
   /** Rate limit for handing out tasks; undefined if there is none. */
-  readonly rateWindow: RateWindow | undefined;
+  readonly rateLimiter: RateLimiter | undefined;
   /** Undefined until a feed with a routing queue is opened. */
   router: Router | undefined;
   /** Time of the current events, in ms of the pool's clock. The caller of `plan` sets it first. */
@@ -317,7 +317,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     nextTask: 0,
     paused: false,
     cancelWaiting: undefined,
-    rateWindow: rate && newRateWindow(rate),
+    rateLimiter: rate && newRateLimiter(rate),
     router: undefined,
     now: 0,
     wakeAt: undefined,
@@ -342,10 +342,10 @@ export function unsettled(feed: Feed): number {
 
 /** Returns how many more tasks to request from the source of a feed. */
 export function sourceDemand(feed: Feed): number {
-  if (!feed.sourceOpen || feed.draining || feed.window === 0) return 0;
+  if (!feed.sourceOpen || feed.draining || feed.maxUnsettled === 0) return 0;
   const held = unsettled(feed);
   if (isWellStocked(feed)) return 0;
-  const room = Math.min(feed.window - held - feed.untold, roomByBytes(feed, held)) - feed.credits;
+  const room = Math.min(feed.maxUnsettled - held - feed.untold, roomByBytes(feed, held)) - feed.credits;
   // The low mark is at half. A source that has sent less than it was asked for is asked again when the queue is empty.
   return feed.isPaged && feed.queue.ready > 0 && room < feed.queue.ready + feed.credits ? 0 : room;
 }

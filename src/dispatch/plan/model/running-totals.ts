@@ -1,5 +1,5 @@
 import { type Feed, type PlanState, unsettled, type WorkerLedger } from './plan-state.js';
-import { remainingInWindow } from './rate-limiter.js';
+import { remainingByRate } from './rate-limiter.js';
 import { wantedSlots } from './window-state.js';
 
 /** Updates the totals for the feeds and workers that have changed. */
@@ -80,9 +80,9 @@ export const isQuiet = ({ totals }: PlanState): boolean => totals.unsettled === 
  * Returns how many workers the current tasks could use. Queued tasks do not count while a pause or the rate limit holds
  * them back.
  */
-export function wantedWorkers({ totals, paused, rateWindow, concurrency, windows }: PlanState): number {
+export function wantedWorkers({ totals, paused, rateLimiter, concurrency, windows }: PlanState): number {
   if (windows)
-    return Math.ceil(wantedSlots(windows, totals.ready, paused ? 0 : remainingInWindow(rateWindow)) / concurrency);
-  const ready = paused ? 0 : Math.min(totals.ready, remainingInWindow(rateWindow));
+    return Math.ceil(wantedSlots(windows, totals.ready, paused ? 0 : remainingByRate(rateLimiter)) / concurrency);
+  const ready = paused ? 0 : Math.min(totals.ready, remainingByRate(rateLimiter));
   return Math.ceil((ready + totals.inFlight + totals.abandoned) / concurrency);
 }

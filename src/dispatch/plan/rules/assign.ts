@@ -12,7 +12,7 @@ import {
   unsettled,
   type WorkerLedger,
 } from '../model/plan-state.js';
-import { recordAssigned, remainingInWindow } from '../model/rate-limiter.js';
+import { recordAssigned, remainingByRate } from '../model/rate-limiter.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued, updateWorkerTotals } from '../model/running-totals.js';
 import { solverLedger } from '../model/solver-ledger.js';
@@ -43,7 +43,7 @@ export function assign(state: PlanState, commands: Command[]): number | undefine
 /** Sends workers one batch ahead, which waits behind the tasks they hold. */
 export function prefetch(state: PlanState, commands: Command[]): void {
   // With a rate limit, tasks must start at once, because the time at which they are handed out is what counts.
-  if (state.paused || state.rateWindow || !anyQueued(state)) return;
+  if (state.paused || state.rateLimiter || !anyQueued(state)) return;
   assignByLoad(state, state.concurrency, Number.POSITIVE_INFINITY, commands);
 }
 
@@ -97,9 +97,9 @@ export function replenish(state: PlanState, commands: Command[]): void {
 /** True if a task could be handed out now but for the rate limit. */
 export function isRateLimited(state: PlanState): boolean {
   return (
-    state.rateWindow !== undefined &&
+    state.rateLimiter !== undefined &&
     !state.paused &&
-    remainingInWindow(state.rateWindow) === 0 &&
+    remainingByRate(state.rateLimiter) === 0 &&
     allLanes(state).some((lane) => hasReadyFeed(state, lane))
   );
 }
@@ -120,7 +120,7 @@ function closeFeed(state: PlanState, feed: Feed): void {
  * cannot send tasks ahead, no other feed may do so either: its next task needs an idle worker.
  */
 function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]): boolean {
-  const allowed = remainingInWindow(state.rateWindow);
+  const allowed = remainingByRate(state.rateLimiter);
   const feed = allowed > 0 ? feedFor(state, worker) : undefined;
   const head = feed && nextReadyTask(feed, resultRoom(feed));
   if (!feed || !head) return false;
@@ -162,7 +162,7 @@ function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readon
   worker.runsSuspect = (tasks[0] as Task).suspect;
   chargeEstimate(state, feed, tasks.length);
   recordFeedWorker(state, feed, worker);
-  if (state.rateWindow) recordAssigned(state.rateWindow, tasks.length, state.now);
+  if (state.rateLimiter) recordAssigned(state.rateLimiter, tasks.length, state.now);
   const wasFree = worker.unanswered < state.concurrency;
   const first = assignLeases(worker, tasks);
   state.gate?.leased?.(worker, first, tasks);

@@ -40,12 +40,12 @@ export function hasPrefetchRoom(state: PlanState, feed: Feed, unanswered: number
   if (2 * (Math.max(state.concurrency, 2 * batch) - unanswered) <= batch) return false;
   if (!expectsTasks(feed)) return true;
   // If more tasks are expected, wait until there are enough for a message.
-  // For `run()` calls (window 0) it is unknown whether more will come. If a few callers wait for their results, one more task
+  // For `run()` calls it is unknown whether more will come. If a few callers wait for their results, one more task
   // behind the one that runs saves their workers a pause.
   const waiting = readyCount(feed);
   return (
     waiting * 2 >= evenBatch(state, feed) ||
-    (feed.window === 0 && waiting >= Math.min(unanswered, minBatch(state, feed)))
+    (feed.maxUnsettled === 0 && waiting >= Math.min(unanswered, minBatch(state, feed)))
   );
 }
 
@@ -62,11 +62,11 @@ const expectsTasks = ({ sourceOpen, draining }: Feed): boolean => sourceOpen && 
 const fullBatch = ({ batch, concurrency }: PlanState, feed: Feed): number =>
   (batch === 'auto' ? feed.batch : batch) * concurrency;
 
-/** Returns the batch size at which the source's window holds two batches for each worker. */
+/** Returns the batch size at which `maxUnsettled` tasks make two batches for each worker. */
 function evenBatch(state: PlanState, feed: Feed): number {
   const full = fullBatch(state, feed);
-  if (!expectsTasks(feed) || feed.window === 0) return full;
-  return Math.min(full, Math.max(minBatch(state, feed), Math.ceil(feed.window / (2 * state.workers.size))));
+  if (!expectsTasks(feed) || feed.maxUnsettled === 0) return full;
+  return Math.min(full, Math.max(minBatch(state, feed), Math.ceil(feed.maxUnsettled / (2 * state.workers.size))));
 }
 
 const batchOf = (state: PlanState, feed: Feed): number =>
@@ -80,7 +80,7 @@ const batchOf = (state: PlanState, feed: Feed): number =>
  * that cannot be taken back, or only when the worker's solver yields its thread, must not wait behind long tasks.
  */
 function canPrefetch(state: PlanState, feed: Feed): boolean {
-  if (state.rateWindow || feed.routed?.startsAtOnce || (feed.hasTimeouts && !state.canSeeRunning)) return false;
+  if (state.rateLimiter || feed.routed?.startsAtOnce || (feed.hasTimeouts && !state.canSeeRunning)) return false;
   return fullBatch(state, feed) > state.concurrency || isShort(state, feed);
 }
 
@@ -101,9 +101,9 @@ function canQueueBehind(state: PlanState, feed: Feed, worker: WorkerLedger): boo
  * may have in progress, so that one message can be prepared or answered while another runs.
  */
 export function minBatch(state: PlanState, feed: Feed): number {
-  const { serviceMs, window, resultCapacity } = feed;
+  const { serviceMs, maxUnsettled, resultCapacity } = feed;
   const minimum = Math.min(minTasksPerMessage(serviceMs), maxBatch(state, feed));
-  return window > 0 ? Math.min(minimum, Math.ceil(Math.min(window, resultCapacity) / 2)) : minimum;
+  return maxUnsettled > 0 ? Math.min(minimum, Math.ceil(Math.min(maxUnsettled, resultCapacity) / 2)) : minimum;
 }
 
 /**

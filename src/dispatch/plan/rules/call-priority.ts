@@ -6,7 +6,7 @@ import type { Feed, PlanState } from '../model/plan-state.js';
 
 /** Lets priorities count in a feed, if it is one of calls. Until a call has a priority, their queues are the cheapest. */
 export function rankCalls(state: PlanState, feed: Feed): void {
-  if (feed.window > 0) return;
+  if (feed.maxUnsettled > 0) return;
   state.rankedCalls = [...(state.rankedCalls ?? []), feed];
   const { queue } = feed;
   const outer = queue instanceof WindowQueue ? queue : undefined;
@@ -26,7 +26,7 @@ export function rankCalls(state: PlanState, feed: Feed): void {
  * one whose next call has another priority and ranks highest.
  */
 export function mostUrgent(state: PlanState, feed: Feed, fits: (feed: Feed) => boolean): Feed {
-  if (feed.window > 0) return feed;
+  if (feed.maxUnsettled > 0) return feed;
   let best = feed;
   for (const other of state.rankedCalls ?? []) {
     const [head, rival] = [best.queue.peek(1), other.queue.peek(1)];

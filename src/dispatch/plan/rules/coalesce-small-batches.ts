@@ -32,7 +32,7 @@ export function coalesceSmallBatches(state: PlanState): number | undefined {
   for (let at = 0; at < unranked.size; at++) {
     const feed = unranked.at(at);
     // Calls have no source that could be waited for.
-    if (feed.window > 0 && !isFeedClosed(state, feed)) updateCoalescing(state, feed, lateAfter);
+    if (feed.maxUnsettled > 0 && !isFeedClosed(state, feed)) updateCoalescing(state, feed, lateAfter);
   }
   return heldBack.least === undefined ? undefined : heldBack.least + lateAfter;
 }
@@ -51,7 +51,7 @@ function updateCoalescing(state: PlanState, feed: Feed, lateAfter: number): void
 
 /** True if the source has delivered all that was requested and will be asked for more after each answer. */
 const isSourceExhausted = (feed: Feed): boolean =>
-  feed.sourceOpen && !feed.draining && feed.credits === 0 && feed.window > 0;
+  feed.sourceOpen && !feed.draining && feed.credits === 0 && feed.maxUnsettled > 0;
 
 /** Returns when the last of the feed's answers that are due soon should arrive; undefined if none is. */
 function lastAnswerDueAt(state: PlanState, feed: Feed, lateAfter: number): number | undefined {

@@ -14,7 +14,7 @@ const REVIEW_MS = 20;
 export function revokeOverdue(state: PlanState, commands: Command[]): number | undefined {
   const { totals, now, transitMs } = state;
   // A batch size that was asked for stands, and under a rate limit nothing is sent ahead.
-  if (state.batch !== 'auto' || state.rateWindow || totals.unanswered === totals.busy) state.reviewAt = undefined;
+  if (state.batch !== 'auto' || state.rateLimiter || totals.unanswered === totals.busy) state.reviewAt = undefined;
   else if (state.reviewAt === undefined ? state.changed.workers.size > 0 : now >= state.reviewAt) {
     const mayWait = state.reviewAt === undefined || reviewWorkers(state, commands);
     // Hosts are sent tasks ahead that take up to 100 times as long as their way.

@@ -8,7 +8,7 @@ import { lockKeys } from '../model/keys-of-abandoned-tasks.js';
 import { serves } from '../model/lanes.js';
 import { abandonLeases } from '../model/leases.js';
 import { ABANDONED, type Feed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
-import { remainingInWindow } from '../model/rate-limiter.js';
+import { remainingByRate } from '../model/rate-limiter.js';
 import { releaseResultCredit, resultRoom } from '../model/result-room.js';
 import { hasAbandoned } from '../model/running-totals.js';
 import { settleCharge } from './fairness.js';
@@ -27,7 +27,7 @@ import { distributeLeftoverCredit } from './result-credit.js';
  */
 export function preemptForHead(state: PlanState, heads: 'in hand' | 'queued', commands: Command[]): boolean {
   if (heads === 'in hand') trackOrderedFeeds(state);
-  if (state.emittingOrderedFeeds.size === 0 || state.paused || remainingInWindow(state.rateWindow) === 0) return false;
+  if (state.emittingOrderedFeeds.size === 0 || state.paused || remainingByRate(state.rateLimiter) === 0) return false;
   if (hasAbandoned(state) && isSlotBeingFreed(state)) return false;
   for (const id of state.emittingOrderedFeeds) {
     const feed = state.feeds.get(id);

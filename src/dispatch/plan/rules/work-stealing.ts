@@ -65,8 +65,8 @@ export function scheduleWakeUp(
   isRateLimited: boolean,
   commands: Command[],
 ): void {
-  const { rateWindow } = state;
-  const at = rateWindow && isRateLimited ? nextAllowedAt(rateWindow) : recheckAt;
+  const { rateLimiter } = state;
+  const at = rateLimiter && isRateLimited ? nextAllowedAt(rateLimiter) : recheckAt;
   if (at === state.wakeAt) return;
   state.wakeAt = at;
   commands.push({ type: 'wake', at });

@@ -4,7 +4,7 @@ import type { Command } from '../model/events-and-commands.js';
 import { allLanes, type Lane, serves } from '../model/lanes.js';
 import { assignLeases, recordLeases } from '../model/leases.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
-import { nextAllowedAt, recordAssigned, remainingInWindow } from '../model/rate-limiter.js';
+import { nextAllowedAt, recordAssigned, remainingByRate } from '../model/rate-limiter.js';
 import { updateTotals, updateWorkerTotals } from '../model/running-totals.js';
 import { type LeasedWindow, type WindowState, windowsOf } from '../model/window-state.js';
 import { recordFeedWorker } from '../rules/assign.js';
@@ -29,20 +29,22 @@ export function assignWindows(state: PlanState, commands: Command[]): number | u
 }
 
 function serveFreeWorkers(state: PlanState, lane: Lane, commands: Command[]): number | undefined {
-  const { rateWindow, totals } = state;
+  const { rateLimiter, totals } = state;
   const windows = lane.windows as WindowState;
   for (let worker = freeWorker(state, lane); worker; worker = freeWorker(state, lane)) {
     const window = nextWindow(state, lane);
     if (!window) return windows.waiting.oldest?.dueAt;
     const count = Math.min(window.tasks.size, worker.remainingTasks);
-    if (rateWindow && count > remainingInWindow(rateWindow)) return nextAllowedAt(rateWindow);
+    if (rateLimiter && count > remainingByRate(rateLimiter)) return nextAllowedAt(rateLimiter);
     const [first] = window.tasks;
     if (first?.suspect && worker.unanswered > 0) return undefined;
     if (state.gate?.allowance(worker) === 0) return undefined;
     leaseWindow(state, windows, worker, [...window.tasks].slice(0, count), commands);
   }
   // An elastic crew may have no worker, and starts none until the rate allows a task.
-  return rateWindow && totals.queued > 0 && remainingInWindow(rateWindow) === 0 ? nextAllowedAt(rateWindow) : undefined;
+  return rateLimiter && totals.queued > 0 && remainingByRate(rateLimiter) === 0
+    ? nextAllowedAt(rateLimiter)
+    : undefined;
 }
 
 /** Returns the least loaded worker that can begin a window. */
@@ -68,7 +70,7 @@ function leaseWindow(
     chargeEstimate(state, feed, 1);
     recordFeedWorker(state, feed, worker);
   }
-  if (state.rateWindow) recordAssigned(state.rateWindow, tasks.length, state.now);
+  if (state.rateLimiter) recordAssigned(state.rateLimiter, tasks.length, state.now);
   const { feed, suspect } = tasks[0] as Task;
   const first = assignLeases(worker, tasks);
   state.gate?.leased?.(worker, first, tasks);

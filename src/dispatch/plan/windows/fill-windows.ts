@@ -29,8 +29,8 @@ const canStage = (windows: WindowState, feed: Feed): boolean =>
   feed.queue.ready > 0 && feed.queue.peek(usableRoom(windows, feed)) !== undefined;
 
 /** Whether the feed has no more tasks for now: they lack room, or its scheduler has ended or is held back. */
-const isSpent = ({ queue, sourceOpen, window, credits }: Feed): boolean =>
-  queue.ready > 0 || !sourceOpen || (window > 0 && credits === 0);
+const isSpent = ({ queue, sourceOpen, maxUnsettled, credits }: Feed): boolean =>
+  queue.ready > 0 || !sourceOpen || (maxUnsettled > 0 && credits === 0);
 
 /** Updates the ranks of the feeds that have changed, and which of them are stalled. */
 export function reviewFeeds(state: PlanState): void {
