@@ -20,6 +20,7 @@ export function decodeAnswer(
   frame: OutcomesFrame,
   rules: AnswerRules,
   at: number,
+  host?: string,
 ): PlanEvent & { type: 'answered' } {
   const { leases, values, ranMs, times } = frame;
   const taskAt = (position: number): Task | undefined =>
@@ -60,5 +61,6 @@ export function decodeAnswer(
     ranMs,
     times,
     at,
+    host,
   };
 }

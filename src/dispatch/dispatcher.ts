@@ -10,13 +10,12 @@ import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
 import { HeldWorkers } from './held-workers.js';
-import type { Command, PlanEvent } from './plan/model/events-and-commands.js';
+import type { Command, PlanEvent, PlanNote } from './plan/model/events-and-commands.js';
 import { leasesByTag, taskOf } from './plan/model/leases.js';
 import { isLimitedByBytes } from './plan/model/look-ahead.js';
-import { type FeedConfig, newPlanState, type PlanConfig, type PlanState } from './plan/model/plan-state.js';
-import { hasAbandoned, hasLeases, isQuiet, wantedWorkers } from './plan/model/running-totals.js';
-import { plan } from './plan/plan.js';
-import { hasAmpleRoom } from './plan/rules/batch-size.js';
+import type { FeedConfig, PlanConfig, PlanState } from './plan/model/plan-state.js';
+import { hasAbandoned, hasLeases, isQuiet } from './plan/model/running-totals.js';
+import { Planner } from './plan/planner.js';
 import { sharedWindow } from './plan/windows/window-events.js';
 import { RetryTimers } from './retry-timers.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
@@ -48,7 +47,7 @@ export class Dispatcher {
   private readonly held = new HeldWorkers();
   /** The user was told that the pool is held, and a worker still is. */
   private hasWarned = false;
-  private current: PlanState;
+  private readonly planner: Planner;
   private readonly config: DispatcherConfig;
   readonly timeouts: TimeoutMonitor;
   private readonly sender: TaskSender;
@@ -66,7 +65,7 @@ export class Dispatcher {
 
   constructor(config: DispatcherConfig) {
     this.config = config;
-    this.current = newPlanState(config);
+    this.planner = new Planner(config);
     this.timeouts = new TimeoutMonitor(config, this);
     this.sender = new TaskSender(config, this.timeouts, this);
     this.retries = new RetryTimers(config.clock, (tasks) => this.apply({ type: 'retries-due', tasks }));
@@ -75,22 +74,22 @@ export class Dispatcher {
 
   /** The current dispatch state, read-only. */
   get state(): Readonly<PlanState> {
-    return this.current;
+    return this.planner.state;
   }
 
   /** True if no event is pending, every task has its outcome and no source can deliver more. */
   get isQuiet(): boolean {
-    return this.events.length === 0 && isQuiet(this.current);
+    return this.events.length === 0 && isQuiet(this.state);
   }
 
   /** True if a worker still holds an abandoned lease, for example that of a cancelled task. */
   get hasAbandoned(): boolean {
-    return hasAbandoned(this.current);
+    return hasAbandoned(this.state);
   }
 
   /** True if a worker holds a task. */
   get hasLeases(): boolean {
-    return hasLeases(this.current);
+    return hasLeases(this.state);
   }
 
   /** Returns what travels to the worker. @throws what the option `payload` throws */
@@ -113,6 +112,11 @@ export class Dispatcher {
     this.flush();
   }
 
+  /** Processes an event that calls for no decision, at once. */
+  record(note: PlanNote): void {
+    this.planner.record(note);
+  }
+
   /** Processes all events that `work` applies together. */
   together(work: () => void): void {
     const { busy } = this;
@@ -133,10 +137,7 @@ export class Dispatcher {
       while (this.events.length > 0) {
         const { events } = this;
         this.events = [];
-        this.current.now = this.now();
-        const [state, commands] = plan(this.current, ...events);
-        this.current = state;
-        for (const command of commands) this.carryOut(command);
+        for (const command of this.planner.plan(this.now(), events)) this.carryOut(command);
       }
     } finally {
       this.busy = false;
@@ -149,16 +150,16 @@ export class Dispatcher {
 
   /** Asks for the workers that the tasks could use, and for a spare one for each that waits for a consumer. */
   private sizeCrew(): void {
-    const { held, config, current } = this;
+    const { held, config, planner, state } = this;
     const before = held.count;
-    held.update(current);
-    const holder = held.newHolder(current);
+    held.update(planner);
+    const holder = held.newHolder(state);
     if (holder !== undefined) return this.apply({ type: 'holds-pool', feed: holder });
     const { count, isStarving } = held;
-    config.setWantedWorkers(Math.max(wantedWorkers(current), isStarving ? count + 1 : 0));
+    config.setWantedWorkers(Math.max(planner.wantedWorkers, isStarving ? count + 1 : 0));
     if (count + before === 0) return;
     const isStuck = config.setHeldWorkers?.(count, isStarving) && isStarving;
-    if (isStuck && !this.hasWarned) config.warn?.(held.describe(current));
+    if (isStuck && !this.hasWarned) config.warn?.(held.describe(state));
     this.hasWarned = count > 0 && (this.hasWarned || isStuck === true);
   }
 
@@ -172,7 +173,7 @@ export class Dispatcher {
       // Without their marks the tasks cannot be scheduled, so the feed fails.
       return ports?.fatal(error, values);
     }
-    const known = this.current.feeds.get(feed);
+    const known = this.state.feeds.get(feed);
     // A source that meets a large task delivers at once, so the last task counts.
     const taskBytes = known?.byteLimit ? estimateBytes(values.at(-1)) : 0;
     // The credits of the source were meant for smaller tasks.
@@ -192,7 +193,7 @@ export class Dispatcher {
 
   /** Returns true if the task of a cancelled call goes on, because its duplicates wait for it: see `Duplicates.spare`. */
   spares(feed: FeedId, index: number, reason: unknown): boolean {
-    const { feeds, router } = this.current;
+    const { feeds, router } = this.state;
     if (!router?.duplicates.size) return false;
     let isSpared = false;
     feeds.get(feed)?.families.each(index, (task) => {
@@ -202,10 +203,13 @@ export class Dispatcher {
   }
 
   answered(worker: WorkerId, frame: OutcomesFrame): void {
-    const ledger = this.current.workers.get(worker);
+    const ledger = this.state.workers.get(worker);
     if (frame.isFailedWindow)
       this.apply({ type: 'window-failed', worker, first: frame.leases as LeaseId, ranMs: frame.ranMs });
-    else if (ledger) this.apply(decodeAnswer(ledger, frame, this.rules, this.now()));
+    else if (ledger) {
+      const host = frame.failed && this.config.watch?.hostOf?.(worker);
+      this.apply(decodeAnswer(ledger, frame, this.rules, this.now(), host));
+    }
   }
 
   /** Delivers partial results. They do not settle their tasks. */
@@ -215,15 +219,15 @@ export class Dispatcher {
 
   /** Passes on what a task or a window reports, unless its attempt was given up. */
   progress(worker: WorkerId, { lease, value }: ProgressFrame): void {
-    for (const each of sharedWindow(this.current, worker, lease)?.leases ?? [lease]) {
-      const task = taskOf(this.current.workers.get(worker), each);
+    for (const each of sharedWindow(this.state, worker, lease)?.leases ?? [lease]) {
+      const task = taskOf(this.state.workers.get(worker), each);
       if (task) this.callUserRule(task, (ports) => ports.progress?.(task, value));
     }
   }
 
   /** Handles the loss of a worker. `cells` is the content of its lease block, if it had one. */
   lost(worker: WorkerId, loss: Loss, cells: readonly RunningLease[] | undefined): void {
-    const running = cells && leasesByTag(this.current.workers.get(worker), cells);
+    const running = cells && leasesByTag(this.state.workers.get(worker), cells);
     this.apply({ type: 'worker-lost', worker, loss, running, at: this.now() });
   }
 
@@ -233,7 +237,7 @@ export class Dispatcher {
   }
 
   private get mayNeedWakeUp(): boolean {
-    return this.current.wakeAt !== undefined || this.hasLeases;
+    return this.state.wakeAt !== undefined || this.hasLeases;
   }
 
   private now(): number {
@@ -270,7 +274,7 @@ export class Dispatcher {
         const { worker, leases } = command;
         this.config.send(worker, { type: 'abort', leases, reason: encodeError(command.reason) }, undefined);
         // All leases of one command have the same grace period.
-        const abandonment = this.current.workers.get(worker)?.abandoned.get(leases[0] as LeaseId);
+        const abandonment = this.state.workers.get(worker)?.abandoned.get(leases[0] as LeaseId);
         if (abandonment) this.timeouts.arm(abandonment.at + abandonment.graceMs);
         return;
       }
@@ -323,8 +327,8 @@ export class Dispatcher {
 
   /** Reports results that the consumer took synchronously. */
   private consumed(feed: FeedId, count = 0): void {
-    const known = this.current.feeds.get(feed);
-    if (known && hasAmpleRoom(this.current, known)) known.unconsumed -= count;
+    if (count === 0) return;
+    if (this.planner.hasAmpleRoom(feed)) this.record({ type: 'consumed-at-once', feed, count });
     else if (count > 0) this.apply({ type: 'consumed', feed, count });
   }
 }

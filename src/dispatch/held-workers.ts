@@ -2,7 +2,7 @@ import type { FeedId, Task, WorkerId } from '../base/contract/task.js';
 import { describeValue } from '../base/errors/describe-value.js';
 import type { PlanState } from './plan/model/plan-state.js';
 import { remainingByRate } from './plan/model/rate-limiter.js';
-import { hasReadyFeed } from './plan/rules/ready-tasks.js';
+import type { Planner } from './plan/planner.js';
 
 /** Number of streams that a warning names. */
 const NAMED = 5;
@@ -22,8 +22,9 @@ export class HeldWorkers {
     this.feeds.add(feed);
   }
 
-  update(state: PlanState): void {
+  update(planner: Planner): void {
     if (this.feeds.size === 0) return;
+    const { state } = planner;
     this.waiting = [];
     for (const id of this.feeds) {
       const tasks = state.feeds.get(id)?.emittingTasks;
@@ -32,7 +33,7 @@ export class HeldWorkers {
     }
     this.count = 0;
     this.isStarving = false;
-    if (this.waiting.length > 0) this.countWorkers(state);
+    if (this.waiting.length > 0) this.countWorkers(planner);
   }
 
   /** Returns a feed that holds workers which others need, and is not known for that yet. */
@@ -54,7 +55,8 @@ export class HeldWorkers {
     );
   }
 
-  private countWorkers(state: PlanState): void {
+  private countWorkers(planner: Planner): void {
+    const { state } = planner;
     const { workers, concurrency } = state;
     const counts = new Map<WorkerId | undefined, number>();
     for (const { several } of this.waiting) counts.set(several?.worker, (counts.get(several?.worker) ?? 0) + 1);
@@ -67,6 +69,6 @@ export class HeldWorkers {
     }
     // A task that was given up is about to free its slot.
     const couldStart = !state.paused && remainingByRate(state.rateLimiter) > 0 && state.totals.abandoned === 0;
-    this.isStarving = this.count > 0 && couldStart && (hasTasksBehind || hasReadyFeed(state));
+    this.isStarving = this.count > 0 && couldStart && (hasTasksBehind || planner.hasReadyTask);
   }
 }

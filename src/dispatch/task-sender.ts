@@ -8,10 +8,8 @@ import { encodeError } from '../base/wire/encode-error.js';
 import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
 import type { FeedPorts } from './feed-ports.js';
 import type { ObserverHub } from './observer-hub.js';
-import type { Command, PlanEvent } from './plan/model/events-and-commands.js';
+import type { Command, PlanEvent, PlanNote } from './plan/model/events-and-commands.js';
 import type { PlanState } from './plan/model/plan-state.js';
-import { confirmSent } from './plan/model/rate-limiter.js';
-import { recordSendTime } from './plan/model/task-cost.js';
 import { taskError } from './task-errors.js';
 import type { TimeoutMonitor } from './timeout-monitor.js';
 
@@ -31,6 +29,7 @@ export interface TaskSenderConfig {
 interface SendTarget {
   readonly state: Readonly<PlanState>;
   apply(event: PlanEvent): void;
+  record(note: PlanNote): void;
   payloadOf(task: Task): unknown;
 }
 
@@ -52,7 +51,8 @@ export class TaskSender {
     const { config, ledger } = this;
     const { clock, watch } = config;
     const now = clock.now();
-    const timeout = markLeased(tasks, now);
+    ledger.record({ type: 'sending', tasks, at: now });
+    const timeout = shortestTimeout(tasks);
     if (timeout !== undefined) this.timeouts.arm(now + timeout);
     const timed = timeout !== undefined || ports?.timed || watch?.wantsTimes || false;
     let frame = tasksFrame(first, tasks, timed, credit, watch?.carried(tasks));
@@ -70,11 +70,8 @@ export class TaskSender {
       // One of the tasks cannot be cloned. Send each one alone, so that only that task fails.
       else for (const [i, task] of tasks.entries()) this.send({ ...command, first: first + i, tasks: [task] }, ports);
     }
-    const sentAt = clock.now();
-    const { state } = ledger;
-    recordSendTime(state, state.feeds.get(feed), copyingMs(sentAt - now, tasks), tasks.length);
-    if (state.rateLimiter) confirmSent(state.rateLimiter, sentAt);
-    if (state.router) state.router.moment.at = sentAt;
+    const at = clock.now();
+    ledger.record({ type: 'sent', feed, count: tasks.length, copyingMs: copyingMs(at - now, tasks), at });
   }
 
   /** Whether a task could not be sent. It gets no retry, because sending it would fail again. */
@@ -112,12 +109,11 @@ function copyingMs(ms: number, tasks: readonly Task[]): number {
   return bytes > SMALL_BYTES ? ms : Math.min(ms, tasks.length * bytes * MS_PER_BYTE);
 }
 
-/** Records when tasks were handed out. Returns the shortest of their time limits. */
-function markLeased(tasks: readonly Task[], now: number): number | undefined {
+/** Returns the shortest time limit of these tasks. */
+function shortestTimeout(tasks: readonly Task[]): number | undefined {
   let shortest: number | undefined;
   for (let at = 0; at < tasks.length; at++) {
     const task = tasks[at] as Task;
-    task.leasedAt = now;
     if (task.timeout !== undefined) shortest = Math.min(task.timeout, shortest ?? task.timeout);
   }
   return shortest;

@@ -8,7 +8,7 @@ import type { PlanState } from './plan/model/plan-state.js';
 import { hasLeases } from './plan/model/running-totals.js';
 import { sharedWindow } from './plan/windows/window-events.js';
 import { timeoutError } from './task-errors.js';
-import { scanTimeouts } from './timeout-scan.js';
+import { scanTimeouts, timedWorkers } from './timeout-scan.js';
 
 export interface TimeoutMonitorConfig {
   readonly clock: SchedulerLike;
@@ -52,7 +52,7 @@ export class TimeoutMonitor {
   }
 
   /** Fails an attempt that has exceeded its time limit. */
-  expire(worker: WorkerId, lease: LeaseId, ranMs: number, at: number): void {
+  expire(worker: WorkerId, lease: LeaseId, ranMs: number, at: number, host?: string): void {
     const { ledger } = this;
     const window = sharedWindow(ledger.state, worker, lease);
     const tasks = (window?.leases ?? [lease]).flatMap((each) => taskOf(ledger.state.workers.get(worker), each) ?? []);
@@ -61,7 +61,7 @@ export class TimeoutMonitor {
     const error = timeoutError(task);
     // A window of several tasks runs again one by one, whatever the retry rule says.
     const retryAfterMs = window ? undefined : ledger.retryAfter(task, error);
-    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at });
+    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at, host });
   }
 
   /** Cancels the timer if no worker holds a task. */
@@ -76,7 +76,8 @@ export class TimeoutMonitor {
     const { config, ledger } = this;
     const at = config.clock.now();
     const { expired, unresponsive, nextAt } = scanTimeouts(
-      ledger.state,
+      timedWorkers(ledger.state),
+      ledger.state.grace,
       (worker) => config.running(worker),
       at,
       (since) => config.fair?.stoodStill(since, at) ?? 0,

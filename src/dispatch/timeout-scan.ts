@@ -1,15 +1,33 @@
 import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import { elapsedMs, type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
-import { ABANDONED, type PlanState, type WorkerLedger } from './plan/model/plan-state.js';
+import { ABANDONED, type Abandonment, type PlanState } from './plan/model/plan-state.js';
 import { firstLeases } from './plan/windows/window-events.js';
 
+/** What the time limits need to know of a task. */
+export type TimedTask = Pick<Task, 'timeout' | 'leasedAt'>;
+
+/** What they need to know of a worker: see `WorkerLedger`. */
+export interface TimedWorker<T extends TimedTask = TimedTask> {
+  readonly id: WorkerId;
+  readonly openLeases: readonly (T | typeof ABANDONED | undefined)[];
+  readonly firstOpenLease: LeaseId;
+  readonly abandoned: ReadonlyMap<LeaseId, Abandonment>;
+  readonly lastAnswerAt: number;
+}
+
+/** Returns the workers of a plan whose time limits count. */
+export function timedWorkers({ workers, windows }: Pick<PlanState, 'workers' | 'windows'>): TimedWorker<Task>[] {
+  const busy = [...workers.values()].filter(({ unanswered, isTerminating }) => unanswered > 0 && !isTerminating);
+  return windows ? busy.map((worker) => ({ ...worker, openLeases: firstLeases(windows, worker) })) : busy;
+}
+
 /** What a check of all time limits has found. */
-export interface TimeoutScanResult {
+export interface TimeoutScanResult<T extends TimedTask = Task> {
   /** Attempts that have reached their time limit. */
   readonly expired: {
     readonly worker: WorkerId;
     readonly lease: LeaseId;
-    readonly task: Task;
+    readonly task: T;
     readonly ranMs: number;
   }[];
   /** Workers that must be terminated by force, and the reason in words. */
@@ -25,26 +43,23 @@ export interface TimeoutScanResult {
  * many ms since a given time this thread could not receive messages. That time does not count against a worker, because
  * the whole machine may have stood still.
  */
-export function scanTimeouts(
-  state: Pick<PlanState, 'workers' | 'grace' | 'windows'>,
+export function scanTimeouts<T extends TimedTask>(
+  workers: readonly TimedWorker<T>[],
+  grace: number,
   running: (worker: WorkerId) => readonly RunningLease[] | undefined,
   now: number,
   stoodStill: (since: number) => number = () => 0,
-): TimeoutScanResult {
-  const scan = new TimeoutScan(now, state.grace, stoodStill);
-  for (const worker of state.workers.values()) {
-    if (worker.unanswered === 0 || worker.isTerminating) continue;
-    const seen = state.windows ? { ...worker, openLeases: firstLeases(state.windows, worker) } : worker;
-    scan.scanWorker(seen, running(worker.id));
-  }
+): TimeoutScanResult<T> {
+  const scan = new TimeoutScan<T>(now, grace, stoodStill);
+  for (const worker of workers) scan.scanWorker(worker, running(worker.id));
   return scan;
 }
 
 /** Times that differ by less, in ms, are the same. */
 const MIN_MS = 0.001;
 
-class TimeoutScan implements TimeoutScanResult {
-  readonly expired: { worker: WorkerId; lease: LeaseId; task: Task; ranMs: number }[] = [];
+class TimeoutScan<T extends TimedTask> implements TimeoutScanResult<T> {
+  readonly expired: { worker: WorkerId; lease: LeaseId; task: T; ranMs: number }[] = [];
   readonly unresponsive: { worker: WorkerId; what: string }[] = [];
   nextAt: number | undefined;
   private readonly now: number;
@@ -63,7 +78,7 @@ class TimeoutScan implements TimeoutScanResult {
     return left < MIN_MS ? 0 : left;
   }
 
-  scanWorker(worker: WorkerLedger, running: readonly RunningLease[] | undefined): void {
+  scanWorker(worker: TimedWorker<T>, running: readonly RunningLease[] | undefined): void {
     const before = this.unresponsive.length;
     worker.openLeases.forEach((entry, at) => {
       if (entry === undefined || this.unresponsive.length > before) return;
@@ -80,7 +95,7 @@ class TimeoutScan implements TimeoutScanResult {
     });
   }
 
-  private scanTask(worker: WorkerLedger, lease: LeaseId, task: Task, timeout: number, ranMs: number): void {
+  private scanTask(worker: TimedWorker<T>, lease: LeaseId, task: T, timeout: number, ranMs: number): void {
     const left = this.remainingMs(this.now - ranMs, timeout);
     if (left <= 0) this.expired.push({ worker: worker.id, lease, task, ranMs });
     else this.checkAgainAt(this.now + left);
@@ -90,7 +105,7 @@ class TimeoutScan implements TimeoutScanResult {
    * Handles a task that its worker does not start although it runs nothing: something else blocks its thread. The worker
    * gets at least the grace period, because on a busy machine a thread may wait longer for a processor than a short task takes.
    */
-  private scanStarved(worker: WorkerLedger, task: Task, timeout: number): void {
+  private scanStarved(worker: TimedWorker<T>, task: T, timeout: number): void {
     const limit = Math.max(timeout, this.grace);
     const left = this.remainingMs(Math.max(task.leasedAt, worker.lastAnswerAt), limit);
     // If it starts now, it can reach its own time limit before that.
@@ -102,7 +117,7 @@ class TimeoutScan implements TimeoutScanResult {
   }
 
   private scanAbandoned(
-    worker: WorkerLedger,
+    worker: TimedWorker<T>,
     lease: LeaseId,
     running: readonly RunningLease[] | undefined,
     runningLease: RunningLease | undefined,

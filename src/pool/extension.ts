@@ -19,7 +19,6 @@ export { MAX_CREDIT } from '../dispatch/plan/model/result-room.js';
 export {
   ABANDONED,
   type Abandonment,
-  newWorkerLedger,
   type WorkerLedger,
 } from '../dispatch/plan/model/worker-ledger.js';
 export { NO_KEY } from '../dispatch/queue/key-and-priority.js';
@@ -27,7 +26,7 @@ export { type DuplicateQueue, Duplicates, type SharedOutcome } from '../dispatch
 export { newRouter } from '../dispatch/queue/routing/router.js';
 export { retryAfter } from '../dispatch/retry-policy.js';
 export { taskError, timeoutError } from '../dispatch/task-errors.js';
-export { scanTimeouts } from '../dispatch/timeout-scan.js';
+export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/timeout-scan.js';
 export { PoolMembership } from '../quorum/pool-members.js';
 export type { MemberHandle } from '../quorum/quorum-members.js';
 export { makeSink, type ResultConsumer } from '../results/make-sink.js';

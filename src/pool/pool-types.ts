@@ -5,7 +5,7 @@ import type { Rerun } from '../base/contract/pool-options.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { OpenSource } from '../base/contract/source.js';
-import type { KeyAndPriority, Task } from '../base/contract/task.js';
+import type { Inherited, KeyAndPriority, Task } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { Outlet } from '../base/interop/pause.js';
 import type { Crew } from '../crew/crew.js';
@@ -33,7 +33,7 @@ export interface FeedRequest {
   /** The option `payload`. May throw. */
   readonly payload?: ((value: unknown) => unknown) | undefined;
   /** See `FeedConfig.adopt`. */
-  readonly adopt?: ((task: Task) => void) | undefined;
+  readonly adopt?: ((task: Task) => Inherited | undefined) | undefined;
   /** Where later stages pause the results. Absent if they are not emitted by an Observable. */
   readonly outlet?: Outlet | undefined;
   /** Present if the results are iterated over. */

@@ -78,7 +78,7 @@ test('a copy of a ledger is equal, and shares nothing that can change', () => {
       const theirs = reach(copy);
       const both = [unfolded(copy), unfolded(world.plan)];
       // The position of a task is internal to its queue.
-      for (const object of [...ours, ...theirs]) if (isTask(object)) object.place = -1;
+      for (const object of [...ours, ...theirs]) if (isTask(object)) Object.assign(object, { place: -1 });
       expect(both[0]).toEqual(both[1]);
       expect([...theirs].filter((object) => ours.has(object))).toEqual([]);
       // A task that the ledger refers to from several places must be one object in the copy.

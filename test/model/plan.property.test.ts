@@ -5,14 +5,26 @@ import { EVERY_KIND } from '../support/model/moves.js';
 import { walk } from '../support/model/walk.js';
 import { runs, scaled } from '../support/property-runs.js';
 
+const arbitraryExtras = fc.record({ isAtOnce: fc.boolean(), hearsOfFailures: fc.boolean(), relabels: fc.nat(2) });
+
 test('every invariant holds at every step of long runs with many workers, streams, children, retries, time-outs, losses, forced ends, replacements and cancellations', () => {
   const seen = new Set<string>();
   const counts = { done: 0, failed: 0, cancelled: 0, retried: 0 };
   fc.assert(
-    fc.property(arbitraryWorld, arbitraryWay, (script, way) => {
-      const { closedFeedCounts } = walk(script, way, seen).plan;
-      for (const count of ['done', 'failed', 'cancelled', 'retried'] as const) counts[count] += closedFeedCounts[count];
-    }),
+    fc.property(
+      arbitraryWorld,
+      arbitraryWay,
+      arbitraryExtras,
+      (script, way, { isAtOnce, hearsOfFailures, ...more }) => {
+        const feeds = script.feeds.map((each) => {
+          const consumer = isAtOnce && each.consumer === 'prompt' ? ('at once' as const) : each.consumer;
+          return { ...each, consumer, hearsOfFailures };
+        });
+        const { closedFeedCounts } = walk({ ...script, ...more, feeds }, way, seen).plan;
+        for (const count of ['done', 'failed', 'cancelled', 'retried'] as const)
+          counts[count] += closedFeedCounts[count];
+      },
+    ),
     runs(1500),
   );
   expect([...seen].sort()).toEqual(EVERY_KIND);

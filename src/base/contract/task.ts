@@ -41,13 +41,13 @@ export interface MultiResultState {
   readonly worker: WorkerId;
   readonly lease: LeaseId;
   /** Number of results that the current attempt may send in total, and number of those received. */
-  allowed: number;
-  received: number;
+  readonly allowed: number;
+  readonly received: number;
   /** Number of results that all attempts together have delivered. */
-  delivered: number;
+  readonly delivered: number;
 }
 
-/** A task on the main thread, from when it is pulled until it is settled. */
+/** A task on the main thread, from when it is pulled until it is settled. Only the plan changes it. */
 export interface Task extends KeyAndPriority {
   /** Unique in the pool, in pull order. */
   readonly id: number;
@@ -62,22 +62,25 @@ export interface Task extends KeyAndPriority {
   /** What is moved with it, so that it can be sent only once; `undefined` if all is copied. */
   readonly moved: TransferList | undefined;
   /** When the task was pulled or enqueued, or its delay was over, in ms of the pool's clock. */
-  queuedAt: number;
+  readonly queuedAt: number;
   /** When the current attempt was handed to a worker, in ms of the pool's clock. */
-  leasedAt: number;
+  readonly leasedAt: number;
   /** The worker that had the task last, and the lease there. The task may have come back since. -1: none yet. */
-  worker: WorkerId;
-  lease: LeaseId;
+  readonly worker: WorkerId;
+  readonly lease: LeaseId;
   /** Position in the queue that holds the task. Only that queue uses it. */
-  place: number;
+  readonly place: number;
   /** Number of attempts that ended in an error or with the loss of their worker. */
-  attempts: number;
+  readonly attempts: number;
   /** Number of attempts that ended with the loss of their worker. */
-  losses: number;
+  readonly losses: number;
   /** The task may have crashed a worker, so it runs alone from now on. */
-  suspect: boolean;
+  readonly suspect: boolean;
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */
-  history: FailedAttempt[] | undefined;
+  readonly history: readonly FailedAttempt[] | undefined;
   /** `undefined` until the task is known to give several results. */
-  several: MultiResultState | undefined;
+  readonly several: MultiResultState | undefined;
 }
+
+/** What a task keeps from the controllers that had it before. */
+export type Inherited = Partial<Pick<Task, 'index' | 'attempts' | 'losses' | 'suspect' | 'history'>>;

@@ -5,8 +5,8 @@ import { addRestored, addTasks, drainFeed, endSource, openFeed, resize } from '.
 import { onPartialResults } from './events/on-partial-results.js';
 import { onTasksReturned } from './events/on-tasks-returned.js';
 import { onTimeout } from './events/on-timeout.js';
-import { onWorkerLost } from './events/on-worker-lost.js';
-import { changeFeed, clearChanges, markWorkerChanged } from './model/change-tracking.js';
+import { chargeLoss, onWorkerLost } from './events/on-worker-lost.js';
+import { changeFeed, clearChanges, markFeedChanged, markWorkerChanged } from './model/change-tracking.js';
 import type { Command, PlanEvent } from './model/events-and-commands.js';
 import { retryDue, unlockKeys } from './model/keys-of-abandoned-tasks.js';
 import type { PlanState } from './model/plan-state.js';
@@ -28,11 +28,10 @@ import { applyToWindows } from './windows/window-events.js';
  * so the same state (which includes the time) and events always give the same result. All events of one call are
  * handled together.
  *
- * The state is handed over, not shared: it is updated in place and returned, and the object that was passed in must not
- * be used again. A copy of the queue for every frame would cost more than the tasks in it. Tests that branch copy the
- * state first.
+ * The state is updated in place: a copy of the queue for every frame would cost more than the tasks in it. Tests that
+ * branch copy the state first.
  */
-export function plan(state: PlanState, ...events: readonly PlanEvent[]): [PlanState, Command[]] {
+export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] {
   const commands: Command[] = [];
   if (state.rateLimiter) expireOld(state.rateLimiter, state.now);
   if (state.router) state.router.moment = { at: state.now };
@@ -57,7 +56,7 @@ export function plan(state: PlanState, ...events: readonly PlanEvent[]): [PlanSt
   clearChanges(state);
   scheduleWakeUp(state, heldUntil, !windows && isRateLimited(state), commands);
   // Commands to workers come first, because user code may be slow.
-  return [state, byUrgency(commands)];
+  return byUrgency(commands);
 }
 
 /** Hands out credit and batches, and takes tasks back. Returns when to check again. */
@@ -190,6 +189,13 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
       state.workers.set(event.worker, worker);
       return markWorkerChanged(state, worker);
     }
+    case 'worker-relabelled': {
+      const worker = state.workers.get(event.worker);
+      if (worker) worker.labels = event.labels;
+      // A task may wait for one of these labels.
+      for (const feed of state.feeds.values()) markFeedChanged(state, feed);
+      return;
+    }
     case 'worker-retiring':
     case 'worker-ending': {
       const worker = state.workers.get(event.worker);
@@ -203,6 +209,7 @@ function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
     case 'worker-gone':
       return onWorkerLost(state, event.worker, [], undefined, 0, commands);
     case 'worker-lost':
+      if (event.charged) chargeLoss(state, event.worker, event.charged);
       return onWorkerLost(state, event.worker, event.running, event.loss, event.at, commands);
   }
 }

@@ -4,7 +4,7 @@ import type { Task } from '../../base/contract/task.js';
 /** A heap of tasks from which any task can be removed. */
 export class TaskHeap extends Heap<Task> {
   constructor(before: (a: Task, b: Task) => boolean) {
-    super(before, (task, at) => {
+    super(before, (task: { place: number }, at) => {
       task.place = at;
     });
   }

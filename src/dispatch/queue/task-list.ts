@@ -25,7 +25,7 @@ export class TaskList {
     return this.tasks[this.head];
   }
 
-  push(task: Task): void {
+  push(task: Task & { place: number }): void {
     task.place = this.origin + this.tasks.push(task) - 1;
   }
 

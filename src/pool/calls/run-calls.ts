@@ -103,7 +103,7 @@ export class RunCalls {
           reuse &&
           ((task) => {
             reuse.handed(task.value);
-            reuse.queued(task);
+            return void reuse.queued(task);
           }),
         maxUnsettled: 0,
         resultCapacity: Number.POSITIVE_INFINITY,

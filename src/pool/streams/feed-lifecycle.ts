@@ -323,7 +323,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
         queue: pool.queue(request.queue),
         maxUnsettled: pool.maxUnsettled,
         growsWithSlots: request.growsWithSlots,
-        adopt: reuse ? (task) => reuse.queued(task) : request.adopt,
+        adopt: reuse ? (task) => void reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,
         resultBytes: request.resultBytes,

@@ -6,6 +6,10 @@ import type { TaskScript } from './script.js';
 
 export type Fate = 'done' | 'failed' | 'cancelled';
 
+/** Returns the failed attempts of a task that its feed has seen. */
+export const countedAttempts = ({ history = [], value }: Task): number =>
+  history.length - Number((value as TaskScript).isInherited === true);
+
 /** Records what the commands so far amount to, apart from the ledger, so that the two can be compared. Indexed by task id. */
 export class Books {
   readonly fates: (Fate | undefined)[];
@@ -57,7 +61,7 @@ export class Books {
           () => command.task.id,
         );
         must(
-          command.task.history?.length === command.task.attempts,
+          command.task.history?.length === command.task.attempts || (command.task.value as TaskScript).isTiny === true,
           'a failed task knows all its attempts',
           () => command.task.id,
         );
@@ -80,10 +84,14 @@ export class Books {
       id,
       count,
     }));
-    must(feed.credits + unsettled(feed) === feed.maxUnsettled, 'no more is asked for than there is room for', () => ({
-      id,
-      count,
-    }));
+    must(
+      feed.credits + unsettled(feed) + feed.untold === feed.maxUnsettled,
+      'no more is asked for than there is room for',
+      () => ({
+        id,
+        count,
+      }),
+    );
   }
 
   private lease(state: PlanState, { worker, feed, first, tasks }: Command & { type: 'lease' }): void {
@@ -143,7 +151,8 @@ export class Books {
     for (let id = this.fates.length; id < task.id; id++) this.fates[id] = undefined;
     this.fates[task.id] = fate;
     // A duplicate has the attempts of its leader.
-    if (this.begun[task.id]) this.repeats[feed] = (this.repeats[feed] ?? 0) + task.attempts - Number(fate === 'failed');
+    if (this.begun[task.id])
+      this.repeats[feed] = (this.repeats[feed] ?? 0) + countedAttempts(task) - Number(fate === 'failed');
     this.scripts[task.id] = task.value as TaskScript;
   }
 }

@@ -12,6 +12,8 @@ export interface FeedModel {
   member: 'busy' | 'stopped' | undefined;
   /** Results that the consumer has not taken. */
   backlog: number;
+  /** Failed tasks of which the consumer has not heard. */
+  untold: number;
   /** Every outcome was delivered. */
   isOver: boolean;
   cut: boolean;
@@ -34,6 +36,7 @@ export function feedModel(id: number, script: FeedScript): FeedModel {
     source: 'open',
     member: undefined,
     backlog: 0,
+    untold: 0,
     isOver: false,
     cut: false,
     cancelsLeft: script.taskCancels,

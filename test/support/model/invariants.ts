@@ -12,6 +12,7 @@ import { nextReadyTask } from '../../../src/dispatch/plan/rules/ready-tasks.js';
 import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { must } from './broken.js';
 import { tasksIn, tasksOf } from './copy-plan.js';
+import type { TaskScript } from './script.js';
 
 /** Checks everything that must hold of the ledger after every event. */
 export function checkPlan(state: PlanState): void {
@@ -83,10 +84,11 @@ const tasksOfFeed = ({ queue, waitingRetry }: Feed): Task[] => {
   return [...lane, ...waiting, ...waitingRetry];
 };
 
-function checkAttempts({ id, attempts, losses, history = [] }: Task): void {
+function checkAttempts({ id, attempts, losses, value, history = [] }: Task): void {
+  const charged = (value as TaskScript).isTiny ? attempts - history.length : 0;
   const lost = history.filter(({ error }) => error instanceof WorkerLostError).length;
   must(
-    attempts === history.length && losses === lost,
+    attempts === history.length + charged && losses === lost + charged,
     'attempts are errors, time-outs and losses, and all are remembered',
     () => ({ id, attempts, losses, remembered: history.length, lost }),
   );
@@ -172,7 +174,7 @@ function checkBounds(feed: Feed): void {
   must(pulled + credits - settled <= maxUnsettled, 'pulled − settled ≤ maxUnsettled, with every credit used', facts);
   // Children take no credit, so they may exceed the window. Without children, both bounds are the same.
   must(
-    !sourceOpen || draining || credits + unsettled >= maxUnsettled,
+    !sourceOpen || draining || credits + unsettled + feed.untold >= maxUnsettled,
     'every credit that there is room for is given',
     facts,
   );

@@ -46,7 +46,7 @@ export function keyOf(world: World): string {
   if (echo) key += `echo${echo.worker}:${echo.frame.answers.map(({ lease }) => lease).join()}`;
   for (const feed of feeds) {
     const { phase, delivered, credits, source, member, backlog, isOver, cut, cancelsLeft, taken, script } = feed;
-    key += `#${letter(phase)}${letter(source)}${letter(member)}${when(isOver, 'o')}${when(cut, 'c')}${delivered},${credits},${backlog},${cancelsLeft}`;
+    key += `#${letter(phase)}${letter(source)}${letter(member)}${when(isOver, 'o')}${when(cut, 'c')}${delivered},${credits},${backlog},${feed.untold},${cancelsLeft}`;
     for (const [seq, { count, isOver }] of feed.early) key += `${when(isOver, 'o')}${seq - feed.turn}x${count}`;
     if (Number.isFinite(script.cancelsAfter)) key += `,${taken}`;
   }

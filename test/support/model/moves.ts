@@ -10,11 +10,20 @@ import { checkWorld } from './world-checks.js';
 export type Move =
   | { readonly type: 'source-delivers'; readonly feed: number; readonly count: number }
   | {
-      readonly type: 'feed-opens' | 'source-ends' | 'consumer-takes' | 'feed-drains' | 'feed-cancelled';
+      readonly type:
+        | 'feed-opens'
+        | 'source-ends'
+        | 'consumer-takes'
+        | 'consumer-hears'
+        | 'feed-drains'
+        | 'feed-cancelled';
       readonly feed: number;
     }
   | { readonly type: 'task-cancelled'; readonly feed: number; readonly index: number }
-  | { readonly type: 'worker-boots' | 'frame-reaches' | 'worker-flushes' | 'main-hears'; readonly worker: number }
+  | {
+      readonly type: 'worker-boots' | 'frame-reaches' | 'worker-flushes' | 'main-hears' | 'labels-change';
+      readonly worker: number;
+    }
   /** `lease` is undefined if running tasks cannot be observed: everything that the worker holds is then due at the same time. */
   | { readonly type: 'time-is-up'; readonly worker: number; readonly lease: number | undefined }
   | {
@@ -43,6 +52,8 @@ const KINDS: Record<Kind, true> = {
   'source-delivers': true,
   'source-ends': true,
   'consumer-takes': true,
+  'consumer-hears': true,
+  'labels-change': true,
   'feed-drains': true,
   'feed-cancelled': true,
   'task-cancelled': true,
@@ -76,7 +87,7 @@ export const EVERY_KIND: readonly string[] = Object.keys(KINDS).sort();
 /** Moves that happen sooner or later if nothing else does. */
 export function dueMoves(world: World): Move[] {
   const moves: Move[] = [];
-  for (const { id, phase, credits, source, script, delivered, backlog } of world.feeds) {
+  for (const { id, phase, credits, source, script, delivered, backlog, untold } of world.feeds) {
     if (phase === 'new' && !world.ending) moves.push({ type: 'feed-opens', feed: id });
     if (phase !== 'open') continue;
     const left = script.tasks.length - delivered;
@@ -85,6 +96,7 @@ export function dueMoves(world: World): Move[] {
       for (let count = Math.min(left, credits); count > 0; count--)
         moves.push({ type: 'source-delivers', feed: id, count });
     if (backlog > 0) moves.push({ type: 'consumer-takes', feed: id });
+    if (untold > 0) moves.push({ type: 'consumer-hears', feed: id });
   }
   for (const worker of world.workers) {
     const { id, phase, down, running, outbox, up, killed, crew } = worker;
@@ -141,12 +153,13 @@ export function mishaps(world: World): Move[] {
 /** What can happen to a worker, as far as the budget allows. */
 function trouble(world: World, worker: WorkerModel): Move[] {
   const { id, member, overdue } = worker;
-  const { timeouts, forced, recycles, leaves } = world.budget;
+  const { timeouts, forced, recycles, leaves, relabels } = world.budget;
   const moves: Move[] = [];
   if (timeouts > 0) moves.push(...timeIsUp(world, worker, 'possible'));
   if (forced > 0 && world.dueOf(id, abandonedBy(world, id)).unresponsive.length > 0)
     moves.push({ type: 'worker-is-stuck', worker: id });
   if (world.crew.stopping || !world.crew.isSteady(worker)) return moves;
+  if (relabels > 0) moves.push({ type: 'labels-change', worker: id });
   if (recycles > 0) moves.push({ type: 'has-served', worker: id });
   if (leaves > 0 && member === 'idle' && !overdue) moves.push({ type: 'idles-too-long', worker: id });
   return moves;
@@ -189,6 +202,13 @@ export function make(world: World, move: Move): void {
       break;
     case 'consumer-takes':
       world.take(move.feed);
+      break;
+    case 'consumer-hears':
+      world.tell(move.feed, -1);
+      break;
+    case 'labels-change':
+      world.budget.relabels--;
+      world.dispatch({ type: 'worker-relabelled', worker: move.worker, labels: ['other'] });
       break;
     case 'feed-drains':
       world.drain(move.feed);

@@ -22,6 +22,10 @@ export interface TaskScript {
   readonly results: number | undefined;
   /** Its key, affinity, id and priority, if its feed has `routing`. */
   readonly marks?: Partial<Marks>;
+  /** In a batch, it loses an attempt with its worker and becomes no suspect, as on a lost host. */
+  readonly isTiny?: boolean;
+  /** An earlier controller has made an attempt, which failed. */
+  readonly isInherited?: boolean;
 }
 
 /** One stream of tasks. */
@@ -39,8 +43,10 @@ export interface FeedScript {
   readonly ordered: boolean;
   /** Undefined: each task has at most one result. */
   readonly rerun: Rerun | undefined;
-  /** Whether the consumer takes results as they are delivered, or at any later time. */
-  readonly consumer: 'prompt' | 'slow';
+  /** Whether the consumer takes results as they are delivered, or at any later time. `at once`: without a new plan, if there is room. */
+  readonly consumer: 'prompt' | 'at once' | 'slow';
+  /** The consumer is told of each failed task, at any later time. */
+  readonly hearsOfFailures?: boolean;
   readonly mayDrain: boolean;
   readonly mayCancel: boolean;
   /** The consumer cancels the stream while it receives the result with this number. */
@@ -87,6 +93,10 @@ export interface WorldScript {
   readonly echoes: number;
   /** Milliseconds that a task takes. */
   readonly taskMs: number;
+  /** Milliseconds that it takes to send a batch. */
+  readonly sendMs: number;
+  /** How often a worker may get other labels. */
+  readonly relabels: number;
 }
 
 export const task = (name: string, more: Partial<TaskScript> = {}): TaskScript => ({
@@ -137,5 +147,7 @@ export const world = (feeds: readonly FeedScript[], more: Partial<WorldScript> =
   lastWords: 'arrive',
   echoes: 0,
   taskMs: 10,
+  sendMs: 0,
+  relabels: 0,
   ...more,
 });

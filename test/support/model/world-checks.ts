@@ -1,5 +1,6 @@
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import { hasReadyFeed } from '../../../src/dispatch/plan/rules/ready-tasks.js';
+import { countedAttempts } from './books.js';
 import { must } from './broken.js';
 import { tasksOf } from './copy-plan.js';
 import { leasesOf, unbegun } from './worker-model.js';
@@ -36,9 +37,10 @@ export function checkWorld(world: World): void {
   checkLeases(world);
   if (!world.plan.windows) checkNobodyWaits(world);
   checkRetried(world);
-  for (const { id, script, backlog, cut, early } of world.feeds) {
+  for (const { id, script, backlog, cut, early, untold } of world.feeds) {
     const entry = world.plan.feeds.get(id);
     if (!entry || cut) continue;
+    must(entry.untold === untold, 'failures that wait are counted', () => ({ id, untold, is: entry.untold }));
     let waiting = script.consumer === 'slow' ? backlog : 0;
     for (const { count } of early.values()) waiting += count;
     must(entry.unconsumed === waiting, 'results not taken are counted', () => ({ id, waiting, is: entry.unconsumed }));
@@ -67,7 +69,7 @@ function checkNobodyWaits({ plan, workers, script: { concurrency } }: World): vo
 /** Checks that every failed attempt is counted as retried, except the last attempt of a failed task. */
 function checkRetried({ plan, books }: World): void {
   const repeats = books.repeats.slice();
-  for (const { feed, attempts } of tasksOf(plan)) repeats[feed] = (repeats[feed] ?? 0) + attempts;
+  for (const task of tasksOf(plan)) repeats[task.feed] = (repeats[task.feed] ?? 0) + countedAttempts(task);
   let over = repeats.reduce((sum, count) => sum + (count ?? 0), 0);
   for (const { id, retried } of plan.feeds.values()) {
     must(retried === (repeats[id] ?? 0), 'repeated attempts are counted', () => ({ id, retried, repeats }));

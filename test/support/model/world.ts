@@ -1,5 +1,5 @@
 import type { Member } from '../../../src/base/contract/quorum.js';
-import type { LeaseId, Task } from '../../../src/base/contract/task.js';
+import type { Inherited, LeaseId, Task } from '../../../src/base/contract/task.js';
 import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import type {
   Children,
@@ -11,13 +11,15 @@ import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import { newPlanState, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { hasAbandoned, isQuiet, wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
+import { record } from '../../../src/dispatch/plan/record.js';
+import { hasAmpleRoom } from '../../../src/dispatch/plan/rules/batch-size.js';
 import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
-import { scanTimeouts, type TimeoutScanResult } from '../../../src/dispatch/timeout-scan.js';
+import { scanTimeouts, type TimeoutScanResult, timedWorkers } from '../../../src/dispatch/timeout-scan.js';
 import { quorumOf } from '../../../src/quorum/quorum-members.js';
 import { type RunProgress, type Verdict, verdict } from '../../../src/quorum/termination.js';
 import { checkAnswers } from './answers.js';
-import { blameFor, checkBlame } from './blame.js';
+import { blameFor, chargedOf, checkBlame } from './blame.js';
 import { Books } from './books.js';
 import { must } from './broken.js';
 import { copyPlan, tasksOf } from './copy-plan.js';
@@ -37,7 +39,7 @@ const LIMIT_MS = 10;
 /** How many mishaps of each kind may still happen. */
 export type Budget = Pick<
   WorldScript,
-  'losses' | 'echoes' | 'timeouts' | 'forced' | 'recycles' | 'leaves' | 'pauses' | 'moments'
+  'losses' | 'echoes' | 'timeouts' | 'forced' | 'recycles' | 'leaves' | 'pauses' | 'moments' | 'relabels'
 >;
 
 /**
@@ -68,7 +70,8 @@ export class World implements CrewModelEvents {
   private isOwner: boolean;
 
   constructor(script: WorldScript, from?: World) {
-    const { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments, workers, atFirst, running } = script;
+    const { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments, relabels, workers, atFirst, running } =
+      script;
     this.script = script;
     this.plan = from
       ? from.plan
@@ -77,7 +80,9 @@ export class World implements CrewModelEvents {
     this.routing = from ? from.routing : new RoutingBooks(script);
     this.isOwner = !from;
     this.feeds = from ? from.feeds.map((feed) => ({ ...feed })) : script.feeds.map((feed, i) => feedModel(i + 1, feed));
-    this.budget = from ? { ...from.budget } : { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments };
+    this.budget = from
+      ? { ...from.budget }
+      : { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments, relabels };
     this.crew = new CrewModel({ min: atFirst, max: workers }, running === 'known', this, from?.crew);
     if (from) this.copyRest(from);
     else this.start();
@@ -109,8 +114,8 @@ export class World implements CrewModelEvents {
     while (this.events.length > 0) {
       const events = this.events.splice(0);
       const checks = events.flatMap((each) => (each.type === 'answered' ? [checkAnswers(this.plan, each)] : []));
-      const [state, commands] = plan(this.plan, ...events);
-      this.plan = state;
+      const state = this.plan;
+      const commands = plan(state, events);
       checkPlan(state);
       const executed = this.executed(state, commands);
       for (const check of checks) check(executed);
@@ -143,6 +148,7 @@ export class World implements CrewModelEvents {
         hasTimeouts: hasTimeouts,
         rerun,
         ordered,
+        adopt: inheritance,
       },
     });
   }
@@ -197,6 +203,12 @@ export class World implements CrewModelEvents {
     if (feed.isOver && feed.backlog === 0) this.feedEnded(feed);
   }
 
+  /** Changes the number of failures that wait for the consumer. */
+  tell(id: number, count: number): void {
+    this.feed(id).untold += count;
+    this.dispatch({ type: 'untold', feed: id, count });
+  }
+
   retryDue(task: number): void {
     this.own();
     this.timers = this.timers.filter((id) => id !== task);
@@ -210,14 +222,14 @@ export class World implements CrewModelEvents {
 
   /** Returns what the timeout scan reports for a worker if these leases have reached their limit and its other leases have just begun. */
   dueOf(id: number, leases: readonly LeaseId[]): TimeoutScanResult {
-    const ledger = this.plan.workers.get(id);
     const { now } = this.plan;
     const running = this.script.running === 'known' ? this.worker(id).running : undefined;
     const cells = running?.map(({ lease }) => ({
       tag: tagOf(lease),
       since: leases.includes(lease) ? Math.floor(now) : Math.ceil(now + LIMIT_MS),
     }));
-    return scanTimeouts({ ...this.plan, workers: new Map(ledger && [[id, ledger]]) }, () => cells, now + LIMIT_MS);
+    const workers = timedWorkers(this.plan).filter((worker) => worker.id === id);
+    return scanTimeouts(workers, this.plan.grace, () => cells, now + LIMIT_MS);
   }
 
   /** Acts on a scan as the dispatcher does when its timer fires. */
@@ -253,10 +265,12 @@ export class World implements CrewModelEvents {
     this.dispatch({ type: 'worker-retiring', worker: worker.id });
   }
 
-  lost(worker: WorkerModel, { running, atStart, forced }: LossModel): void {
-    const blame = blameFor(this.plan, worker.id, running, forced);
+  lost(worker: WorkerModel, { running: seen, atStart, forced }: LossModel): void {
+    const charged = forced ? [] : chargedOf(this.plan, worker.id);
+    const running = seen?.filter((lease) => !charged.includes(lease));
+    const blame = blameFor(this.plan, worker.id, running, forced, charged);
     const loss = { reason: 'was lost', exitCode: undefined, cause: undefined, atStart, forced };
-    this.dispatch({ type: 'worker-lost', worker: worker.id, running, loss, at: 0 });
+    this.dispatch({ type: 'worker-lost', worker: worker.id, running, charged, loss, at: 0 });
     checkBlame(this.plan, this.books, blame);
   }
 
@@ -380,6 +394,11 @@ export class World implements CrewModelEvents {
           credit: command.credit,
           skips: several?.delivered ?? 0,
         }));
+        const { feed, tasks } = command;
+        const { sendMs } = this.script;
+        record(this.plan, { type: 'sending', tasks, at: this.plan.now });
+        this.pass(sendMs);
+        record(this.plan, { type: 'sent', feed, count: tasks.length, copyingMs: sendMs, at: this.plan.now });
         return this.crew.send(command.worker, this.plan.windows ? [asWindow(held)] : held);
       }
       case 'credit':
@@ -397,8 +416,10 @@ export class World implements CrewModelEvents {
         if (!this.feed(command.feed).script.ordered) return this.reach(command.feed, command.values.length);
         for (const { seq } of command.tasks) this.early(command.feed, seq, 1, true);
         return;
-      case 'ended':
       case 'fail':
+        if (this.feed(command.feed).script.hearsOfFailures) this.tell(command.feed, 1);
+        return this.early(command.feed, command.task.seq, 0, true);
+      case 'ended':
         return this.early(command.feed, command.task.seq, 0, true);
       case 'cancel':
         for (const { seq } of command.tasks) this.early(command.feed, seq, 0, true);
@@ -475,7 +496,10 @@ export class World implements CrewModelEvents {
     const feed = this.feed(id);
     feed.taken += count;
     if (feed.taken >= feed.script.cancelsAfter && !feed.cut) this.cancel(feed.id);
-    if (feed.script.consumer === 'prompt') this.dispatch({ type: 'consumed', feed: feed.id, count });
+    const known = this.plan.feeds.get(id);
+    if (feed.script.consumer === 'at once' && known && hasAmpleRoom(this.plan, known))
+      record(this.plan, { type: 'consumed-at-once', feed: id, count });
+    else if (feed.script.consumer !== 'slow') this.dispatch({ type: 'consumed', feed: feed.id, count });
     else if (!feed.cut) feed.backlog += count;
   }
 
@@ -522,4 +546,7 @@ export class World implements CrewModelEvents {
 }
 
 const FAILED = new Error('failed as told');
+const INHERITED: Inherited = { attempts: 1, history: [{ attempt: 1, error: FAILED, workerId: 0, ranMs: 0 }] };
+const inheritance = ({ value }: Task): Inherited | undefined =>
+  (value as TaskScript).isInherited ? INHERITED : undefined;
 const TIMED_OUT = new Error('ran longer than it may');

@@ -105,7 +105,7 @@ test('a new stream begins with the batch size of its own solver', () => {
   const state = newPlanState({ concurrency: 1, batch: 'auto', stopTimeout: 1, grace: 1, canSeeRunning: true });
   const rest = { maxUnsettled: 9, resultCapacity: 9, maxAttempts: 1, timeout: undefined, hasTimeouts: false };
   const batches = ['quick', 'slow', 'quick', 'slow'].map((solver, id) => {
-    plan(state, { type: 'feed-opened', feed: { id, solver, queue: new FifoQueue(), ...rest } });
+    plan(state, [{ type: 'feed-opened', feed: { id, solver, queue: new FifoQueue(), ...rest } }]);
     const feed = state.feeds.get(id);
     const batch = feed?.batch;
     if (feed) recordServiceTime(state, feed, solver === 'quick' ? 0.001 : 100, 1);

@@ -34,6 +34,13 @@ describe.each([{}, { window: { size: 1, withinMs: 0 } }])('with %j', (config) =>
     expect(leases(commands)).toEqual(['1: a', '1: g', '1: b', '1: h']);
   });
 
+  it('a task goes to a worker that has moved to a host with its label', () => {
+    const { p, join } = planning(config);
+    join(1);
+    expect(leases(p.pulled(GPU, 'g'))).toEqual([]);
+    expect(leases(p.apply({ type: 'worker-relabelled', worker: 1, labels: ['gpu'] }))).toEqual(['1: g']);
+  });
+
   it('wakes for a task with a label that waits for the rate', () => {
     const { p, join } = planning({ ...config, rate: { limit: 1, perMs: 100 } });
     join(1, 'gpu');

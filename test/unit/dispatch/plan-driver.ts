@@ -42,8 +42,7 @@ export class Planning {
   }
 
   apply(...events: PlanEvent[]): Command[] {
-    const [state, commands] = plan(this.state, ...events);
-    this.state = state;
+    const commands = plan(this.state, events);
     // No source has a task ready yet.
     for (const command of commands) if (command.type === 'pull') this.feed(command.feed).pendingPulls--;
     return commands;

@@ -146,7 +146,7 @@ describe('tasks of the same key', () => {
     const planning = keyed(0);
     pulled(planning, 'a1', 'a2', 'a3', 'b1');
     expect(wantedWorkers(planning.state)).toBe(2);
-    expect(plan(planning.state, { type: 'source-ended', feed: 1 })[1]).toEqual([]);
+    expect(plan(planning.state, [{ type: 'source-ended', feed: 1 }])).toEqual([]);
   });
 
   test('whose results are to come in order never fill all places with those that overtook', () => {

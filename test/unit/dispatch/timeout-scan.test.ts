@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type RunningLease, tagOf } from '../../../src/base/wire/shared-lease-state.js';
-import { scanTimeouts, type TimeoutScanResult } from '../../../src/dispatch/timeout-scan.js';
+import { scanTimeouts, type TimeoutScanResult, timedWorkers } from '../../../src/dispatch/timeout-scan.js';
 import { Planning } from './plan-driver.js';
 
 const NOW = 10_000;
@@ -17,7 +17,7 @@ function planned(timeout: number | undefined, values = 'a', seesRunning = true):
 }
 
 const look = (planning: Planning, cells: readonly RunningLease[] | undefined): TimeoutScanResult =>
-  scanTimeouts(planning.state, () => cells, NOW);
+  scanTimeouts(timedWorkers(planning.state), planning.state.grace, () => cells, NOW);
 
 describe('what is due', () => {
   test('is nothing, now or later, where nothing has a limit', () => {
@@ -40,7 +40,9 @@ describe('what is due', () => {
     for (const task of planning.worker(1).openLeases) if (task && task !== 'abandoned') task.leasedAt = 0.1;
     // 0.2 - (0.3 - 0.1) is 2.8e-17, and adding that to 0.3 gives 0.3 again.
     const now = 0.3;
-    expect(scanTimeouts(planning.state, () => undefined, now)).toMatchObject({ expired: [{ lease: 0 }] });
+    expect(scanTimeouts(timedWorkers(planning.state), planning.state.grace, () => undefined, now)).toMatchObject({
+      expired: [{ lease: 0 }],
+    });
   });
 
   test('is no task that waits for credit, which is looked at again soon', () => {

@@ -1,4 +1,3 @@
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type { DownFrame, TasksFrame } from '../../../base/wire/worker-frames.js';
@@ -13,11 +12,17 @@ import { TransitMeter } from './transit-meter.js';
 /** So many hosts may be lost before a task that is next on them has begun. Then it is to blame: they cannot receive it. */
 const MAX_FAILED_DELIVERIES = 3;
 
+/** The leases of a lost slot that become suspects, and those that only lose an attempt. */
+interface Blame {
+  readonly running: readonly LeaseId[] | undefined;
+  readonly charged?: readonly LeaseId[];
+}
+
 /** Shows each slot of a host to the dispatcher as a worker that runs one task at a time. */
 export class RemoteSlots {
   readonly placement: SlotPlacement = new SlotPlacement({
     fits: (slot, host) => this.fits(slot, host),
-    relabel: (slot, host) => this.relabel(slot, host),
+    relabel: (worker, { details: { labels } }) => this.dispatcher.apply({ type: 'worker-relabelled', worker, labels }),
   });
   private readonly transit = new TransitMeter();
   private readonly engine: PoolEngine;
@@ -29,16 +34,12 @@ export class RemoteSlots {
   /** Slots whose task is to have the host for itself, and has not begun. */
   private readonly awaitingHost = new Set<WorkerId>();
   private readonly failedDeliveries = new WeakMap<Task, number>();
-  /** The host whose message is being handled. */
-  private speaker: string | undefined;
 
   constructor(engine: PoolEngine, journal: JournalPort | undefined, now: () => number) {
     this.engine = engine;
     this.dispatcher = engine.stages.dispatcher;
     this.journal = journal;
     this.now = now;
-    const sign = (_: Task, last: FailedAttempt): void => this.sign(last);
-    engine.observe({ failed: sign, retried: sign });
     engine.stages.observers.hostOf = (slot) => this.placement.hostOf(slot)?.name;
   }
 
@@ -60,7 +61,7 @@ export class RemoteSlots {
     if (idle.length === 0 || host.phase !== 'serving') return;
     host.withheld += idle.length;
     for (const slot of idle) host.channel.send({ type: 'forget', slot });
-    this.remove(host, idle, undefined, () => undefined);
+    this.remove(host, idle, undefined, () => ({ running: undefined }));
   }
 
   restore(host: RemoteHost): void {
@@ -95,8 +96,8 @@ export class RemoteSlots {
     const { slot } = answer;
     // The answer to a request for tasks may come after an idle slot has moved to another host.
     if (!this.placement.hostOf(slot)) return;
-    this.speaker = host.name;
-    if (answer.type === 'timed-out') this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now());
+    if (answer.type === 'timed-out')
+      this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now(), host.name);
     else if (answer.type === 'begun') this.awaitingHost.delete(slot);
     else if (answer.type === 'frame') {
       const { frame } = answer;
@@ -112,7 +113,6 @@ export class RemoteSlots {
       }
       this.engine.workers.frame(slot, frame);
     }
-    this.speaker = undefined;
   }
 
   /** Replaces a slot whose worker is gone. */
@@ -123,7 +123,7 @@ export class RemoteSlots {
     // The host has aborted them, and they may have begun.
     const isSpent = loss.forced && !running && held.some(([, task]) => this.maxAttempts(task) === 1);
     const told = { ...loss, cause: loss.cause && decodeError(loss.cause), forced: loss.forced && !isSpent };
-    this.remove(host, [slot], told, () => (isSpent ? held.map(([lease]) => lease) : running));
+    this.remove(host, [slot], told, () => ({ running: isSpent ? held.map(([lease]) => lease) : running }));
     if (host.phase === 'serving') this.add(host, 1);
   }
 
@@ -138,7 +138,7 @@ export class RemoteSlots {
     };
     if (reason !== undefined) this.countFailedDelivery(host);
     this.remove(host, host.slots, reason === undefined ? undefined : loss, (slot) =>
-      host.innocent.includes(slot) ? [] : this.blame(slot),
+      host.innocent.includes(slot) ? { running: [] } : this.blame(slot),
     );
   }
 
@@ -155,30 +155,27 @@ export class RemoteSlots {
   }
 
   /**
-   * Charges a lost host to every task of a slot, because any may have begun. Returns those that become suspects, and so
+   * Charges a lost host to every task of a slot, because any may have begun. Most become suspects, and so
    * run alone: a batch of tiny tasks does so only for its last attempt.
    */
-  private blame(slot: WorkerId): LeaseId[] {
-    if (this.awaitingHost.has(slot)) return [];
+  private blame(slot: WorkerId): Blame {
+    if (this.awaitingHost.has(slot)) return { running: [] };
     const held = this.held(slot);
     const isBatch = held.length > 1 && !this.dispatcher.state.windows;
-    return held.flatMap(([lease, task]) => {
-      if (!isBatch || task.several || task.losses + 2 >= this.maxAttempts(task)) return lease;
-      task.losses++;
-      task.attempts++;
-      return [];
-    });
+    const running: LeaseId[] = [];
+    const charged: LeaseId[] = [];
+    for (const [lease, task] of held)
+      (!isBatch || task.several || task.losses + 2 >= this.maxAttempts(task) ? running : charged).push(lease);
+    return { running, charged };
   }
 
   private remove(
     host: RemoteHost,
     slots: readonly WorkerId[],
     loss: Loss | undefined,
-    running: (slot: WorkerId) => readonly LeaseId[] | undefined,
+    blame: (slot: WorkerId) => Blame,
   ): void {
     const { dispatcher, observers } = this.engine.stages;
-    const held = slots.flatMap((slot) => this.held(slot));
-    this.speaker = host.name;
     dispatcher.together(() => {
       this.resize(-slots.length);
       for (const worker of slots) {
@@ -187,14 +184,12 @@ export class RemoteSlots {
         if (loss) {
           observers.workerLost(worker, loss);
           const onHost = { ...loss, host: host.name };
-          dispatcher.apply({ type: 'worker-lost', worker, loss: onHost, running: running(worker), at: this.now() });
+          dispatcher.apply({ type: 'worker-lost', worker, loss: onHost, ...blame(worker), at: this.now() });
         } else dispatcher.apply({ type: 'worker-gone', worker });
         this.awaitingHost.delete(worker);
         observers.workerLeft(worker);
       }
     });
-    for (const [, { history }] of held) this.sign(history?.at(-1));
-    this.speaker = undefined;
   }
 
   private sendTasks(slot: WorkerId, frame: TasksFrame): void {
@@ -229,12 +224,6 @@ export class RemoteSlots {
     return this.held(slot).every(([, { feed }]) => serves(details, feeds.get(feed)?.lane));
   }
 
-  private relabel(slot: WorkerId, { details: { labels } }: RemoteHost): void {
-    Object.assign(this.dispatcher.state.workers.get(slot) ?? {}, { labels });
-    // Has the plan look again: a task may wait for one of these labels.
-    this.resize(0);
-  }
-
   private count(slot: WorkerId, change: number): void {
     const count = (this.inHand.get(slot) ?? 0) + change;
     this.inHand.set(slot, count);
@@ -256,9 +245,5 @@ export class RemoteSlots {
 
   private maxAttempts({ feed }: Task): number {
     return this.dispatcher.state.feeds.get(feed)?.maxAttempts ?? 1;
-  }
-
-  private sign(attempt: FailedAttempt | undefined): void {
-    if (attempt && this.speaker !== undefined) Object.assign(attempt, { host: attempt.host ?? this.speaker });
   }
 }

@@ -1,7 +1,7 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import type { Restored } from '../../../base/contract/source.js';
-import type { Task } from '../../../base/contract/task.js';
+import type { Inherited, Task } from '../../../base/contract/task.js';
 import { eta } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure } from '../../journal/format/failure-codec.js';
 import type { JournalEntries } from '../controller/journal-port.js';
@@ -73,20 +73,20 @@ export class RunJournal implements ReceiptEvents {
     return inheritance?.restored;
   }
 
-  /** Gives a task that enters the pool its index in the run, and its earlier attempts. */
-  adopt(task: Task): void {
-    if (this.arriving.size === 0) return;
+  /** Returns the index in the run of a task that enters the pool, and its earlier attempts. */
+  adopt(task: Task): Inherited | undefined {
+    if (this.arriving.size === 0) return undefined;
     const origin = this.arriving.take();
     const note = this.ledger.notes.get(origin.name);
-    Object.assign(task, { index: this.ledger.indexOf(origin.name) });
+    const index = this.ledger.indexOf(origin.name);
     if (note || origin.inheritance) this.origins.set(task, origin);
-    if (!note) return;
+    if (!note) return { index };
     const { attempts = 0, losses = 0, history, given, dueAt, child } = note;
     if (child) this.inheritedChildren++;
     this.before.retried += attempts;
     Object.assign(origin, { dueAt, given: this.config.options.rerun === 'repeat' ? 0 : given });
-    Object.assign(task, { attempts, losses, suspect: history?.history.some(({ kind }) => kind === 'lost') ?? false });
-    task.history = history && [...decodeFailure({ ...history, task: task.value })];
+    const suspect = history?.history.some(({ kind }) => kind === 'lost') ?? false;
+    return { index, attempts, losses, suspect, history: history && decodeFailure({ ...history, task: task.value }) };
   }
 
   leasing(tasks: readonly Task[]): JournalEntries {

@@ -1,13 +1,14 @@
 import type { SchedulerLike } from 'rxjs';
-import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { LeaseId, WorkerId } from '../../../base/contract/task.js';
 import { fairClock, wallClock } from '../../../platform/clocks.js';
 import {
   ABANDONED,
+  type Abandonment,
   type Crew,
   DeadlineTimer,
-  newWorkerLedger,
   scanTimeouts,
-  type WorkerLedger,
+  type TimedTask,
+  type TimedWorker,
 } from '../../../pool/extension.js';
 import { type HostWorker, openPositions, timeoutAt } from './host-model.js';
 
@@ -29,9 +30,10 @@ export function timeLimits({ clock, crew, workers, grace, hasWindows, expired }:
   let suspected = new Set<WorkerId>();
   return new DeadlineTimer(fair ?? clock, () => {
     const now = clock.now();
-    const ledgers = new Map([...workers].map(([id, worker]) => [id, ledgerOf(worker, hasWindows())]));
+    const busy = [...workers.values()].filter(({ isTerminating }) => !isTerminating);
     const scan = scanTimeouts(
-      { workers: ledgers, grace, windows: undefined },
+      busy.map((worker) => timed(worker, hasWindows())),
+      grace,
       (id) => crew.running(id),
       now,
       (since) => fair?.stoodStill(since, now) ?? 0,
@@ -50,17 +52,18 @@ export function timeLimits({ clock, crew, workers, grace, hasWindows, expired }:
 }
 
 /** Describes a worker as the scan expects it. A window is known by its first lease. */
-function ledgerOf({ id, batches, lastAnswerAt, isTerminating }: HostWorker, hasWindows: boolean): WorkerLedger {
-  const ledger = { ...newWorkerLedger(id), firstOpenLease: batches[0]?.first ?? 0, lastAnswerAt, isTerminating };
+function timed({ id, batches, lastAnswerAt }: HostWorker, hasWindows: boolean): TimedWorker {
+  const firstOpenLease = batches[0]?.first ?? 0;
+  const openLeases: (TimedTask | typeof ABANDONED)[] = [];
+  const abandoned = new Map<LeaseId, Abandonment>();
   for (const batch of batches) {
     for (const position of hasWindows ? [0] : openPositions(batch)) {
-      const task = { timeout: timeoutAt(batch, position), leasedAt: batch.startedAt } as Task;
+      const task = { timeout: timeoutAt(batch, position), leasedAt: batch.startedAt };
       const lease = batch.first + position;
       const abandonment = batch.aborted?.get(position);
-      if (abandonment) ledger.abandoned.set(lease, abandonment);
-      ledger.openLeases[lease - ledger.firstOpenLease] = abandonment ? ABANDONED : task;
-      ledger.unanswered++;
+      if (abandonment) abandoned.set(lease, abandonment);
+      openLeases[lease - firstOpenLease] = abandonment ? ABANDONED : task;
     }
   }
-  return ledger;
+  return { id, openLeases, firstOpenLease, abandoned, lastAnswerAt };
 }

@@ -3,6 +3,7 @@ import type { Task } from '../../../base/contract/task.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import type { Command } from '../model/events-and-commands.js';
 import { settleKeys } from '../model/keys-of-abandoned-tasks.js';
+import type { OwnTask } from '../model/own-task.js';
 import type { Feed, PlanState } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
 import { settleCharge } from '../rules/fairness.js';
@@ -11,13 +12,13 @@ import { settleCharge } from '../rules/fairness.js';
 export function recordFailure(
   state: PlanState,
   feed: Feed,
-  task: Task,
-  failure: Omit<FailedAttempt, 'attempt'>,
+  task: OwnTask,
+  { host, ...failure }: Omit<FailedAttempt, 'attempt'>,
 ): FailedAttempt {
   settleCharge(state, feed, 1, failure.ranMs);
   releaseResultCredit(feed, task);
   task.attempts++;
-  const last = { attempt: task.attempts, ...failure };
+  const last = { attempt: task.attempts, ...failure, ...(host !== undefined && { host }) };
   task.history = [...(task.history ?? []), last];
   return last;
 }

@@ -59,9 +59,10 @@ function settleOther(state: PlanState, event: Answered, task: Task, other: Other
     settleCharge(state, feed, 1, ranMs);
     releaseResultCredit(feed, task);
     settleCancelled(feed, [task], other.thrown, commands);
-  } else if ('error' in other)
-    failAttempt(state, feed, task, { error: other.error, workerId: event.worker, ranMs }, other.retryAfterMs, commands);
-  else {
+  } else if ('error' in other) {
+    const failure = { error: other.error, workerId: event.worker, ranMs, host: event.host };
+    failAttempt(state, feed, task, failure, other.retryAfterMs, commands);
+  } else {
     feed.queue.settled([task]);
     recordDone(state, feed, [task], ranMs);
     commands.push({ type: 'ended', feed: feed.id, task });

@@ -12,6 +12,7 @@ import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { type Lane, openLane } from '../model/lanes.js';
 import { recordTaskBytes } from '../model/look-ahead.js';
+import type { OwnTask } from '../model/own-task.js';
 import { type Feed, type FeedConfig, type PlanState, unsettled } from '../model/plan-state.js';
 import { newResultOrder } from '../model/result-order.js';
 import { seedEstimate } from '../model/task-cost.js';
@@ -143,7 +144,7 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
   const { values, marks, at, cancellable, delay, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
     const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at, event.transfer);
-    feed.adopt?.(task);
+    if (feed.adopt) Object.assign(task, feed.adopt(task));
     if (delay) {
       feed.delayed ??= new Map();
       feed.delayed.set(task, marks?.[i]);
@@ -190,13 +191,13 @@ export function addRestored(state: PlanState, event: PlanEvent & { type: 'restor
   const { values, results, times, history } = event.tasks;
   const tasks = values.map((value) => {
     const task = newTask(state, feed, feed.pulled, value, undefined, undefined, event.at);
-    feed.adopt?.(task);
+    if (feed.adopt) Object.assign(task, feed.adopt(task));
     feed.queue.skip?.(task);
     feed.pulled++;
     return task;
   });
   advanceHead(feed, tasks);
-  const task = tasks[0] as Task;
+  const task = tasks[0] as OwnTask;
   const from = { feed: feed.id, worker: 0 };
   if (history) {
     task.attempts = history.length;

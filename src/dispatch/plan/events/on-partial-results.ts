@@ -1,8 +1,9 @@
-import type { LeaseId, MultiResultState, Task } from '../../../base/contract/task.js';
+import type { LeaseId } from '../../../base/contract/task.js';
 import { trackInFlightOrder } from '../model/advance-ordered-head.js';
 import { changeFeed } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { taskOf } from '../model/leases.js';
+import type { OwnProgress, OwnTask } from '../model/own-task.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { recordResults } from '../model/result-bytes.js';
 
@@ -32,10 +33,10 @@ export function onPartialResults(state: PlanState, event: PlanEvent & { type: 'p
 function trackMultiResult(
   state: PlanState,
   feed: Feed,
-  task: Task,
+  task: OwnTask,
   { id: worker }: WorkerLedger,
   lease: LeaseId,
-): MultiResultState {
+): OwnProgress {
   if (!feed.isMultiResult) {
     feed.isMultiResult = true;
     trackInFlightOrder(state, feed);

@@ -1,8 +1,10 @@
-import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { LeaseId, WorkerId } from '../../../base/contract/task.js';
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
 import type { Loss } from '../../../crew/link/link.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
+import { taskOf } from '../model/leases.js';
+import type { OwnTask } from '../model/own-task.js';
 import { ABANDONED, type Feed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
 import { settleCharge } from '../rules/fairness.js';
@@ -49,13 +51,23 @@ export function onWorkerLost(
   });
 }
 
+/** Takes an attempt from each of these tasks, without a record in its history. */
+export function chargeLoss({ workers }: PlanState, id: WorkerId, leases: readonly LeaseId[]): void {
+  for (const lease of leases) {
+    const task: OwnTask | undefined = taskOf(workers.get(id), lease);
+    if (!task) continue;
+    task.losses++;
+    task.attempts++;
+  }
+}
+
 const isBlamed = (worker: WorkerLedger, lease: LeaseId, running: readonly LeaseId[] | undefined): boolean =>
   running ? running.includes(lease) : worker.unanswered === 1;
 
 function failLostAttempt(
   state: PlanState,
   feed: Feed,
-  task: Task,
+  task: OwnTask,
   workerId: WorkerId,
   loss: Loss,
   at: number,
@@ -73,7 +85,8 @@ function failLostAttempt(
     task.attempts + 1,
     loss,
   );
-  const last = recordFailure(state, feed, task, { error, workerId, ranMs: Math.max(0, at - task.leasedAt) });
+  const ranMs = Math.max(0, at - task.leasedAt);
+  const last = recordFailure(state, feed, task, { error, workerId, ranMs, host: loss.host });
   if (task.losses >= feed.maxAttempts || cannotRerun(feed, task)) return failForGood(feed, task, last, commands);
   feed.retried++;
   feed.queue.putBack([task]);

@@ -108,6 +108,8 @@ export type PlanEvent =
       readonly at: number;
       /** The tasks were never sent, because they could not be cloned. */
       readonly unsent?: boolean;
+      /** Name of the worker's host, for failed attempts. */
+      readonly host?: string | undefined;
     }
   /** A window of several tasks has failed as a whole, or could not be sent: then `ranMs` is undefined. */
   | { readonly type: 'window-failed'; readonly worker: WorkerId; readonly first: LeaseId; readonly ranMs?: number }
@@ -135,7 +137,10 @@ export type PlanEvent =
       readonly retryAfterMs: number | undefined;
       readonly ranMs: number;
       readonly at: number;
+      readonly host?: string | undefined;
     }
+  /** The worker stands for a slot of another host now. */
+  | { readonly type: 'worker-relabelled'; readonly worker: WorkerId; readonly labels: readonly string[] }
   /** The worker gets no new tasks and stops once it has finished the ones it holds. */
   | { readonly type: 'worker-retiring'; readonly worker: WorkerId }
   /** The worker did not start or give up a task in time and is being terminated by force. */
@@ -147,9 +152,26 @@ export type PlanEvent =
       readonly type: 'worker-lost';
       readonly worker: WorkerId;
       readonly running: readonly LeaseId[] | undefined;
+      /** Leases that may have begun on a lost host. They lose an attempt, but do not become suspects. */
+      readonly charged?: readonly LeaseId[] | undefined;
       readonly loss: Loss;
       readonly at: number;
     };
+
+/** An event that calls for no decision. `record` handles it, between two plans, and returns no commands. */
+export type PlanNote =
+  /** These tasks of a `lease` command are about to be sent. */
+  | { readonly type: 'sending'; readonly tasks: readonly Task[]; readonly at: number }
+  /** So many tasks were sent, and it took `copyingMs` to copy them. */
+  | {
+      readonly type: 'sent';
+      readonly feed: FeedId;
+      readonly count: number;
+      readonly copyingMs: number;
+      readonly at: number;
+    }
+  /** Like `consumed`, for a feed in which no task waits for room: see `hasAmpleRoom`. */
+  | { readonly type: 'consumed-at-once'; readonly feed: FeedId; readonly count: number };
 
 /** A command that `plan` returns. Commands are executed in order. */
 export type Command =

@@ -1,6 +1,7 @@
 import type { LeaseId, Task } from '../../../base/contract/task.js';
 import { NO_KEY } from '../../queue/key-and-priority.js';
 import { changeFeed } from './change-tracking.js';
+import type { OwnTask } from './own-task.js';
 import type { Feed, PlanState, WorkerLedger } from './plan-state.js';
 
 /**
@@ -54,7 +55,7 @@ export function settleKeys(feed: Feed, tasks: readonly Task[]): void {
  * Queues a task whose delay is over. If its previous attempt may still be running, the task waits until its key
  * is unlocked.
  */
-export function retryDue(state: PlanState, task: Task): void {
+export function retryDue(state: PlanState, task: OwnTask): void {
   const feed = changeFeed(state, task.feed);
   if (!feed?.waitingRetry.has(task)) return;
   const held = feed.lockedKeys.get(task);

@@ -1,5 +1,6 @@
 import type { FeedId, LeaseId, Task } from '../../../base/contract/task.js';
 import { type RunningLease, tagOf } from '../../../base/wire/shared-lease-state.js';
+import type { OwnTask } from './own-task.js';
 import { ABANDONED, type Abandonment, type WorkerLedger } from './plan-state.js';
 
 /** Assigns tasks to a worker and returns the first of their consecutive leases. */
@@ -14,7 +15,7 @@ export function assignLeases(worker: WorkerLedger, tasks: readonly Task[]): Leas
 }
 
 /** Records in each task which worker holds it, and as which lease. */
-export function recordLeases({ id }: WorkerLedger, first: LeaseId, tasks: readonly Task[]): void {
+export function recordLeases({ id }: WorkerLedger, first: LeaseId, tasks: readonly OwnTask[]): void {
   for (const [i, task] of tasks.entries()) {
     task.worker = id;
     task.lease = first + i;

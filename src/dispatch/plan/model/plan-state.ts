@@ -3,7 +3,7 @@ import { SortedIds } from '../../../base/collections/ids-by-load.js';
 import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
 import { ReusableList } from '../../../base/collections/reusable-list.js';
 import type { Rate, Rerun } from '../../../base/contract/pool-options.js';
-import type { FeedId, LeaseId, Marks, Task, WorkerId } from '../../../base/contract/task.js';
+import type { FeedId, Inherited, LeaseId, Marks, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { Router } from '../../queue/routing/router.js';
 import type { RoutingQueue } from '../../queue/routing/routing-queue.js';
@@ -29,8 +29,8 @@ export interface FeedConfig {
   maxUnsettled: number;
   /** Undefined if the size of tasks does not matter. */
   readonly byteLimit?: ByteLimit | undefined;
-  /** Gives each task of the source its index and its earlier attempts, in a run that other controllers have begun. */
-  readonly adopt?: ((task: Task) => void) | undefined;
+  /** Is told of each task of the source. Returns its index and its earlier attempts, in a run that other controllers have begun. */
+  readonly adopt?: ((task: Task) => Inherited | undefined) | undefined;
   resultCapacity: number;
   /** Maximum size of the results that wait. Undefined: no limit. */
   readonly resultBytes?: number | undefined;

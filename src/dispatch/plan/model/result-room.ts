@@ -1,5 +1,6 @@
 import type { Task } from '../../../base/contract/task.js';
 import { activeOrder } from './advance-ordered-head.js';
+import type { OwnTask } from './own-task.js';
 import type { Feed } from './plan-state.js';
 import { isFullByBytes, isStoppedByBytes } from './result-bytes.js';
 
@@ -32,7 +33,7 @@ export function resultRoomBehindHead(feed: Feed): number {
 }
 
 /** Releases the credit that a task did not use once it is no longer in flight, so that others can have it. */
-export function releaseResultCredit(feed: Feed, task: Task): void {
+export function releaseResultCredit(feed: Feed, task: OwnTask): void {
   feed.emittingTasks.delete(task);
   feed.order?.inFlight.delete(task.seq);
   if (!task.several) return;

@@ -1,15 +1,16 @@
 import { emptyArray } from '../../../base/collections/empty-array.js';
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { OwnTask } from './own-task.js';
 
 /** A worker and the tasks it holds. */
 export interface WorkerLedger {
   readonly id: WorkerId;
-  readonly labels: readonly string[] | undefined;
+  labels: readonly string[] | undefined;
   /**
    * Leases that are not answered, in order. `openLeases[i]` is lease `firstOpenLease + i`; an entry is undefined once
    * answered.
    */
-  openLeases: (Task | Abandoned | undefined)[];
+  openLeases: (OwnTask | Abandoned | undefined)[];
   firstOpenLease: LeaseId;
   /** Number of entries in `openLeases` that are not answered. */
   unanswered: number;

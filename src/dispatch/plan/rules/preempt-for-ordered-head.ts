@@ -7,6 +7,7 @@ import type { Command } from '../model/events-and-commands.js';
 import { lockKeys } from '../model/keys-of-abandoned-tasks.js';
 import { serves } from '../model/lanes.js';
 import { abandonLeases } from '../model/leases.js';
+import type { OwnProgress } from '../model/own-task.js';
 import { ABANDONED, type Feed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { remainingByRate } from '../model/rate-limiter.js';
 import { releaseResultCredit, resultRoom } from '../model/result-room.js';
@@ -123,7 +124,7 @@ function findVictim(state: PlanState, fits: (worker: WorkerLedger) => boolean): 
 
 export function preemptTask(state: PlanState, task: Task, commands: Command[]): void {
   const feed = state.feeds.get(task.feed) as Feed;
-  const several = task.several as NonNullable<Task['several']>;
+  const several = task.several as OwnProgress;
   const worker = state.workers.get(several.worker) as WorkerLedger;
   markFeedChanged(state, feed);
   markWorkerChanged(state, worker);

@@ -1,7 +1,8 @@
-import type { LeaseId, MultiResultState, Task } from '../../../base/contract/task.js';
+import type { LeaseId, Task } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markFeedChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
+import type { OwnProgress, OwnTask } from '../model/own-task.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { resultsPerSlot } from '../model/result-bytes.js';
 import { MAX_CREDIT, resultRoom, resultRoomBehindHead } from '../model/result-room.js';
@@ -14,7 +15,7 @@ const INITIAL_CREDIT = 16;
  * Gives credit to tasks that are about to be sent to a worker, and returns how many results each may send at first. The
  * tasks must already be counted as in flight.
  */
-export function grantResultCredit(feed: Feed, worker: WorkerLedger, first: LeaseId, tasks: readonly Task[]): number {
+export function grantResultCredit(feed: Feed, worker: WorkerLedger, first: LeaseId, tasks: readonly OwnTask[]): number {
   if (feed.rerun === undefined) return 0;
   if (!feed.isMultiResult) return 1;
   const order = activeOrder(feed);
@@ -120,7 +121,7 @@ function topUpOthers(feed: Feed, newTasks: number, commands: Command[]): void {
   }
 }
 
-function sendCredit(feed: Feed, several: MultiResultState, count: number, commands: Command[]): void {
+function sendCredit(feed: Feed, several: OwnProgress, count: number, commands: Command[]): void {
   several.allowed += count;
   feed.outstandingResultCredit += count;
   commands.push({ type: 'credit', worker: several.worker, lease: several.lease, until: several.allowed });

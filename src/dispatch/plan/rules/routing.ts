@@ -5,6 +5,7 @@ import type { RoutingQueue } from '../../queue/routing/routing-queue.js';
 import { activeOrder, advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
+import type { OwnTask } from '../model/own-task.js';
 import { type Feed, isFeedClosed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { resultRoom } from '../model/result-room.js';
 import { updateTotals } from '../model/running-totals.js';
@@ -65,7 +66,7 @@ function cancelMember(duplicates: Router['duplicates'], task: Task, commands: Co
 function settleDuplicate(feed: Feed, queue: RoutingQueue, commands: Command[]): boolean {
   const answered = queue.takeAnswered(resultRoom(feed));
   if (!answered) return false;
-  const [task, outcome] = answered;
+  const [task, outcome]: readonly [OwnTask, (typeof answered)[1]] = answered;
   advanceHead(feed, [task]);
   feed.families.delete(task);
   feed.queue.settled([task]);
