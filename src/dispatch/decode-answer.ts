@@ -3,7 +3,7 @@ import { decodeError } from '../base/wire/decode-error.js';
 import type { EncodedError, OutcomesFrame } from '../base/wire/worker-frames.js';
 import type { BrokenRule, Children, FailedAnswer, PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
-import type { WorkerLedger } from './plan/model/plan-state.js';
+import type { WorkerView } from './plan/model/view.js';
 import { taskError } from './task-errors.js';
 
 /** The user's options that are needed to decode an answer. They may throw. */
@@ -16,7 +16,7 @@ export interface AnswerRules {
  * Converts an answer frame into an event. If a lease is gone its answer is late, and the user's options are not called.
  */
 export function decodeAnswer(
-  worker: WorkerLedger,
+  worker: WorkerView,
   frame: OutcomesFrame,
   rules: AnswerRules,
   at: number,

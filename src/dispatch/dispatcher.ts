@@ -13,10 +13,11 @@ import { HeldWorkers } from './held-workers.js';
 import type { Command, PlanEvent, PlanNote } from './plan/model/events-and-commands.js';
 import { leasesByTag, taskOf } from './plan/model/leases.js';
 import { isLimitedByBytes } from './plan/model/look-ahead.js';
-import type { FeedConfig, PlanConfig, PlanState } from './plan/model/plan-state.js';
+import type { FeedConfig, PlanConfig, PlanView } from './plan/model/plan-state.js';
 import { hasAbandoned, hasLeases, isQuiet } from './plan/model/running-totals.js';
 import { Planner } from './plan/planner.js';
-import { sharedWindow } from './plan/windows/window-events.js';
+import { leasesJoinedTo } from './plan/policies/joint-leases.js';
+import type { PolicyNote } from './plan/policies/policy.js';
 import { RetryTimers } from './retry-timers.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
 import { TimeoutMonitor, type TimeoutMonitorConfig } from './timeout-monitor.js';
@@ -73,7 +74,7 @@ export class Dispatcher {
   }
 
   /** The current dispatch state, read-only. */
-  get state(): Readonly<PlanState> {
+  get state(): PlanView {
     return this.planner.state;
   }
 
@@ -113,7 +114,7 @@ export class Dispatcher {
   }
 
   /** Processes an event that calls for no decision, at once. */
-  record(note: PlanNote): void {
+  record(note: PlanNote | PolicyNote): void {
     this.planner.record(note);
   }
 
@@ -191,15 +192,11 @@ export class Dispatcher {
     });
   }
 
-  /** Returns true if the task of a cancelled call goes on, because its duplicates wait for it: see `Duplicates.spare`. */
+  /** Returns true if the task of a cancelled call goes on, because its duplicates wait for it. */
   spares(feed: FeedId, index: number, reason: unknown): boolean {
-    const { feeds, router } = this.state;
-    if (!router?.duplicates.size) return false;
-    let isSpared = false;
-    feeds.get(feed)?.families.each(index, (task) => {
-      isSpared ||= router.duplicates.spare(task, reason);
-    });
-    return isSpared;
+    const tasks = this.planner.spared(feed, index);
+    for (const task of tasks) this.apply({ type: 'leader-spared', task, reason });
+    return tasks.length > 0;
   }
 
   answered(worker: WorkerId, frame: OutcomesFrame): void {
@@ -219,7 +216,7 @@ export class Dispatcher {
 
   /** Passes on what a task or a window reports, unless its attempt was given up. */
   progress(worker: WorkerId, { lease, value }: ProgressFrame): void {
-    for (const each of sharedWindow(this.state, worker, lease)?.leases ?? [lease]) {
+    for (const each of leasesJoinedTo(this.state, worker, lease) ?? [lease]) {
       const task = taskOf(this.state.workers.get(worker), each);
       if (task) this.callUserRule(task, (ports) => ports.progress?.(task, value));
     }

@@ -1,6 +1,6 @@
 import type { FeedId, Task, WorkerId } from '../base/contract/task.js';
 import { describeValue } from '../base/errors/describe-value.js';
-import type { PlanState } from './plan/model/plan-state.js';
+import type { PlanView } from './plan/model/plan-state.js';
 import { remainingByRate } from './plan/model/rate-limiter.js';
 import type { Planner } from './plan/planner.js';
 
@@ -37,12 +37,12 @@ export class HeldWorkers {
   }
 
   /** Returns a feed that holds workers which others need, and is not known for that yet. */
-  newHolder({ feeds }: PlanState): FeedId | undefined {
+  newHolder({ feeds }: PlanView): FeedId | undefined {
     return this.isStarving ? this.waiting.find(({ feed }) => feeds.get(feed)?.hasHeldPool === false)?.feed : undefined;
   }
 
   /** Says which streams hold the pool, and what to do. */
-  describe({ feeds }: PlanState): string {
+  describe({ feeds }: PlanView): string {
     const streams = [...new Map(this.waiting.map((task) => [task.feed, task])).values()];
     const named = streams.slice(0, NAMED).map(({ feed, value }) => {
       const solver = feeds.get(feed)?.solver;

@@ -9,7 +9,7 @@ import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
 import type { FeedPorts } from './feed-ports.js';
 import type { ObserverHub } from './observer-hub.js';
 import type { Command, PlanEvent, PlanNote } from './plan/model/events-and-commands.js';
-import type { PlanState } from './plan/model/plan-state.js';
+import type { PlanView } from './plan/model/plan-state.js';
 import { taskError } from './task-errors.js';
 import type { TimeoutMonitor } from './timeout-monitor.js';
 
@@ -27,7 +27,7 @@ export interface TaskSenderConfig {
 
 /** The part of the dispatcher that the sender uses. */
 interface SendTarget {
-  readonly state: Readonly<PlanState>;
+  readonly state: PlanView;
   apply(event: PlanEvent): void;
   record(note: PlanNote): void;
   payloadOf(task: Task): unknown;
@@ -59,14 +59,14 @@ export class TaskSender {
     if (ports?.solver !== undefined) frame.solver = ports.solver;
     try {
       // A window may hold tasks of other streams.
-      if (ports?.payload || ledger.state.windows)
+      if (ports?.payload || ledger.state.assigner)
         frame = { ...frame, values: tasks.map((task) => ledger.payloadOf(task)) };
       if (config.checkClones && config.isRemote) refuseCloneLoss(frame.values);
       // A task that moves something travels alone.
       config.send(worker, frame, (tasks[0] as Task).moved);
     } catch (error) {
       if (tasks.length === 1) this.refuse(worker, frame, tasks[0] as Task, error);
-      else if (ledger.state.windows) ledger.apply({ type: 'window-failed', worker, first });
+      else if (ledger.state.assigner) ledger.apply({ type: 'window-failed', worker, first });
       // One of the tasks cannot be cloned. Send each one alone, so that only that task fails.
       else for (const [i, task] of tasks.entries()) this.send({ ...command, first: first + i, tasks: [task] }, ports);
     }
@@ -85,7 +85,7 @@ export class TaskSender {
     const cause = cloneError('task', frame.values[0], thrown);
     const { openLeases = [], firstOpenLease = 0 } = state.workers.get(worker) ?? {};
     const ahead = openLeases.slice(0, frame.first - firstOpenLease).filter(Boolean).length;
-    if (ahead >= state.concurrency && !state.windows) {
+    if (ahead >= state.concurrency && !state.assigner) {
       this.refused.add(task);
       return this.config.send(worker, { ...frame, values: [undefined], refusal: encodeError(cause) }, undefined);
     }

@@ -4,9 +4,9 @@ import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import type { PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
-import type { PlanState } from './plan/model/plan-state.js';
+import type { PlanView } from './plan/model/plan-state.js';
 import { hasLeases } from './plan/model/running-totals.js';
-import { sharedWindow } from './plan/windows/window-events.js';
+import { leasesJoinedTo } from './plan/policies/joint-leases.js';
 import { timeoutError } from './task-errors.js';
 import { scanTimeouts, timedWorkers } from './timeout-scan.js';
 
@@ -27,7 +27,7 @@ export interface TimeoutMonitorConfig {
 
 /** The part of the dispatcher that the monitor uses. */
 export interface TimeoutTarget {
-  readonly state: Readonly<PlanState>;
+  readonly state: PlanView;
   apply(event: PlanEvent): void;
   retryAfter(task: Task, thrown: unknown): number | undefined;
 }
@@ -54,13 +54,13 @@ export class TimeoutMonitor {
   /** Fails an attempt that has exceeded its time limit. */
   expire(worker: WorkerId, lease: LeaseId, ranMs: number, at: number, host?: string): void {
     const { ledger } = this;
-    const window = sharedWindow(ledger.state, worker, lease);
-    const tasks = (window?.leases ?? [lease]).flatMap((each) => taskOf(ledger.state.workers.get(worker), each) ?? []);
+    const joined = leasesJoinedTo(ledger.state, worker, lease);
+    const tasks = (joined ?? [lease]).flatMap((each) => taskOf(ledger.state.workers.get(worker), each) ?? []);
     const [task] = tasks.sort((a, b) => (a.timeout ?? Number.MAX_VALUE) - (b.timeout ?? Number.MAX_VALUE));
     if (!task) return;
     const error = timeoutError(task);
     // A window of several tasks runs again one by one, whatever the retry rule says.
-    const retryAfterMs = window ? undefined : ledger.retryAfter(task, error);
+    const retryAfterMs = joined ? undefined : ledger.retryAfter(task, error);
     ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at, host });
   }
 

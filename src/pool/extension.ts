@@ -10,20 +10,19 @@ export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
 export { DeadlineTimer } from '../dispatch/deadline-timer.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
 export { ObserverHub } from '../dispatch/observer-hub.js';
-export { markFeedChanged } from '../dispatch/plan/model/change-tracking.js';
-export { retryDue } from '../dispatch/plan/model/keys-of-abandoned-tasks.js';
 export { serves } from '../dispatch/plan/model/lanes.js';
 export { taskOf } from '../dispatch/plan/model/leases.js';
-export type { Feed, Gate, PlanState } from '../dispatch/plan/model/plan-state.js';
+export type { PlanView } from '../dispatch/plan/model/plan-state.js';
 export { MAX_CREDIT } from '../dispatch/plan/model/result-room.js';
+export type { FeedView, WorkerView } from '../dispatch/plan/model/view.js';
 export {
   ABANDONED,
   type Abandonment,
-  type WorkerLedger,
 } from '../dispatch/plan/model/worker-ledger.js';
+export type { PlanControl, Policy } from '../dispatch/plan/policies/policy.js';
 export { NO_KEY } from '../dispatch/queue/key-and-priority.js';
-export { type DuplicateQueue, Duplicates, type SharedOutcome } from '../dispatch/queue/routing/duplicates.js';
-export { newRouter } from '../dispatch/queue/routing/router.js';
+export { type DuplicateQueue, Duplicates } from '../dispatch/queue/routing/duplicates.js';
+export { KeyPolicy } from '../dispatch/queue/routing/key-policy.js';
 export { retryAfter } from '../dispatch/retry-policy.js';
 export { taskError, timeoutError } from '../dispatch/task-errors.js';
 export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/timeout-scan.js';

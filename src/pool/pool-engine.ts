@@ -4,7 +4,6 @@ import type { Observer } from '../base/contract/pool-observer.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
-import type { QueueKind, Routing, TaskQueue } from '../base/contract/task-queue.js';
 import { OptionError, PoolClosedError, RearguardError } from '../base/errors/error-classes.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
@@ -15,12 +14,12 @@ import { nextPhase, takesTasks } from '../quorum/pool-phase.js';
 import { Shutdown } from '../quorum/shutdown.js';
 import { StallWatch, stallWarning } from '../quorum/stall-warning.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
+import type { PoolAddons } from './addons/pool-addons.js';
 import { CallLimit } from './calls/call-limit.js';
 import { CallsBySolver } from './calls/calls-by-solver.js';
-import { FIFO, RUN_FEED, RunCalls } from './calls/run-calls.js';
+import { RUN_FEED, RunCalls } from './calls/run-calls.js';
 import { solverRefusal } from './options/check-solver-name.js';
-import { windowMismatch } from './options/window-option-rules.js';
-import type { Ending, FeedHandle, FeedRequest, PoolCore, WindowIntake } from './pool-types.js';
+import type { Ending, FeedHandle, FeedRequest, PoolCore } from './pool-types.js';
 import { ReuseWatch } from './reused-task-warning.js';
 import { StatusMetrics } from './status/status-metrics.js';
 import { countsBySolver, statusOf } from './status/status-totals.js';
@@ -32,10 +31,7 @@ import { WorkerEvents, type WorkerEventsPool, type WorkerStages } from './worker
 export interface PoolStages extends WorkerStages {
   /** Creates the sink for the calls of one solver. */
   calls(): PromiseSink;
-  queue(kind: QueueKind): TaskQueue;
-  /** For calls with a key, an affinity or an id. */
-  readonly callRouting: Routing;
-  readonly windows?: WindowIntake | undefined;
+  readonly addons: PoolAddons;
   /** The workers that were given up, but still run a native call. */
   readonly lingering: { readonly count: number } | undefined;
 }
@@ -97,19 +93,11 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     this.metrics = new StatusMetrics(config.now, config.concurrency);
     this.cloneRules = { checkClones: config.patience.checkClones, remote: config.remote };
     this.stages = assemble(this);
-    const { membership, calls, crew, dispatcher, queue } = this.stages;
+    const { membership, calls, crew, dispatcher, addons } = this.stages;
     this.calls = new CallsBySolver((solver, isRouted) => {
       const feed = solver === undefined && !isRouted ? RUN_FEED : this.feeds.newId();
       const reuse = config.patience.checkClones ? new ReuseWatch() : undefined;
-      return new RunCalls(
-        dispatcher,
-        calls(),
-        () => config.now(),
-        feed,
-        solver,
-        this.stages.windows?.childrenOfCall,
-        reuse,
-      );
+      return new RunCalls(dispatcher, calls(), () => config.now(), feed, solver, addons.intake?.childrenOfCall, reuse);
     });
     this.callLimit = new CallLimit({
       maxQueue: config.maxQueue,
@@ -121,7 +109,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
       ...config,
       dispatcher,
       membership,
-      queue,
+      queue: (kind) => addons.queueOf(kind),
       refusal: ({ solver }) => this.refuseSolver(solver),
       finished: () => this.beginShutdown(),
       changed: () => this.changed(),
@@ -191,7 +179,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   feed(request: FeedRequest): FeedHandle {
-    return this.feeds.add(this.stages.windows?.stream(request) ?? request, (handle) => {
+    return this.feeds.add(this.stages.addons.intake?.stream(request) ?? request, (handle) => {
       // The scheduler may have ended the pool while it sent its first values.
       if (this.cancelReason) handle.cancel(this.cancelReason.error);
       else if (this.shutdown.hasBegun && !request.isMission) handle.drain(this.early);
@@ -200,7 +188,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   call(value: unknown, call: Call): void {
     // First, because it runs code of the user, which may close the pool.
-    const marked = this.stages.windows?.call(value, call) ?? call;
+    const marked = this.stages.addons.intake?.call(value, call) ?? call;
     const refused =
       abortedBy(call.signal) ?? this.refusal() ?? this.refuseSolver(call.solver) ?? this.callLimit.refusal();
     if (refused) return call.reject(refused.error);
@@ -208,7 +196,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const label = call.label && this.stages.dispatcher.state.lanes && call.label;
     const calls = isRouted || label ? this.calls.routedOf(call.solver, label, isRouted) : this.calls.of(call.solver);
     this.stages.observers.called(calls.feed, calls.next);
-    calls.add(value, marked, () => this.stages.queue(isRouted ? { ...FIFO, routing: this.stages.callRouting } : FIFO));
+    calls.add(value, marked, () => this.stages.addons.queueOfCalls(isRouted));
     this.callLimit.called();
   }
 
@@ -277,8 +265,8 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   /** Learns the solvers from the first worker, and refuses the streams and calls so far that ask for another one. */
   offered(offer: SolverOffer | undefined): void {
-    const window = this.stages.windows?.options;
-    if ((offer === 'batch') !== (window !== undefined)) return this.failAll(windowMismatch(window));
+    const misfit = this.stages.addons.misfit(offer);
+    if (misfit) return this.failAll(misfit);
     const known = this.solverNames;
     // A host that joins later may have a newer worker file.
     this.solverNames = [...new Set([...(known ?? []), ...(typeof offer === 'object' ? offer : [])])];

@@ -9,9 +9,9 @@ import type { Inherited, KeyAndPriority, Task } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { Outlet } from '../base/interop/pause.js';
 import type { Crew } from '../crew/crew.js';
+import type { FeedConfig } from '../dispatch/plan/model/feed.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
-import type { CheckedWindow } from './options/window-option-rules.js';
 import type { EarlyEnd } from './streams/incomplete-stream-error.js';
 
 /**
@@ -89,11 +89,13 @@ export interface PoolCrew
   describe?(status: PoolStatus): PoolStatus;
 }
 
-/** Prepares streams and calls for a pool with windows. */
-export interface WindowIntake {
-  readonly options: CheckedWindow;
+/** The queue of a feed, and what policies must know to give it another. */
+export type FeedQueue = Pick<FeedConfig, 'queue' | 'queueKind'>;
+
+/** Prepares streams and calls for the policies of a pool. */
+export interface Intake {
   stream(request: FeedRequest): FeedRequest;
-  /** Throws what `by` throws, and an `OptionError` for an option that cannot be used with windows. */
+  /** Throws what an option of the pool throws, and an `OptionError` for an option of the call that does not fit. */
   call(value: unknown, call: Call): Call;
   readonly childrenOfCall: FeedRequest['marks'];
 }

@@ -5,17 +5,15 @@ import type { OpenLink } from '../crew/link/link.js';
 import type { StartTimer } from '../crew/timers.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
-import { makeQueue } from '../dispatch/queue/make-queue.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import { PoolMembership } from '../quorum/pool-members.js';
 import { promiseSink } from '../results/promise-sink.js';
+import { PoolAddons } from './addons/pool-addons.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
-import { routingOf } from './options/routing-option-rules.js';
 import { capacityOf } from './options/window-option-rules.js';
 import { PoolEngine, type StageEvents } from './pool-engine.js';
 import type { PoolCore, PoolCrew } from './pool-types.js';
-import { windowIntake } from './window-intake.js';
 
 /** Wraps a kind of timer so that it does not count time in which this thread was blocked. */
 const withFairClock =
@@ -97,9 +95,7 @@ export function assemblePool(
       calls,
       observers: watch,
       warn,
-      queue: makeQueue,
-      callRouting: routingOf(options),
-      windows: options.window && windowIntake(options.window),
+      addons: new PoolAddons(options, dispatcher),
     };
   });
 }

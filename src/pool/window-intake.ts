@@ -1,15 +1,14 @@
 import type { Marks } from '../base/contract/task.js';
 import { NO_KEY } from '../dispatch/queue/key-and-priority.js';
 import { type CheckedWindow, refuseWithWindow } from './options/window-option-rules.js';
-import type { WindowIntake } from './pool-types.js';
+import type { Intake } from './pool-types.js';
 import { callInContext } from './streams/feed-request.js';
 
 /** Adds what `window.by` says to the marks of all tasks that enter a pool. */
-export function windowIntake(options: CheckedWindow): WindowIntake {
+export function windowIntake(options: CheckedWindow): Intake {
   const { by } = options;
   const grouped = (group: unknown, marks?: Marks): Marks => ({ key: NO_KEY, priority: 0, ...marks, group });
   return {
-    options,
     stream(request) {
       if (!by) return request;
       const { inContext = (work) => work(), payload } = request;

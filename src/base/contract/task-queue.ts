@@ -1,5 +1,5 @@
 import type { Rate } from './pool-options.js';
-import type { Marks, Task } from './task.js';
+import type { Marks, Task, WorkerId } from './task.js';
 
 /** `PerKey` with its defaults. */
 export interface KeyRules {
@@ -23,6 +23,14 @@ export interface QueueKind {
   readonly routing?: Routing | undefined;
 }
 
+/** A worker that could start a task at once. */
+export interface FreeWorker {
+  readonly id: WorkerId;
+  /** Number of tasks that it holds, and that it may still get in its life. */
+  readonly unanswered: number;
+  readonly remainingTasks: number;
+}
+
 /**
  * Holds the tasks that wait to be handed out, in its own order.
  *
@@ -36,6 +44,14 @@ export interface TaskQueue {
   readonly ready: number;
   /** Number of waiting tasks that already hold a place among the buffered results. */
   readonly returned: number;
+  /** The queue that this one wraps. The plan may replace it with another that holds the same tasks. */
+  inner?: TaskQueue;
+  /** Its tasks may not wait in a worker. */
+  readonly startsAtOnce?: boolean | undefined;
+  /** Its policy needs a plan whenever there is more room for results. */
+  readonly followsRoom?: boolean | undefined;
+  /** The plan calls `takeFor` instead of `take`. */
+  readonly choosesWorker?: boolean | undefined;
   /** Returns the task that `take(1, fresh)` would return. */
   peek(fresh: number): Task | undefined;
   push(task: Task, marks?: Marks): void;
@@ -43,6 +59,13 @@ export interface TaskQueue {
   putBack(tasks: readonly Task[]): void;
   /** Takes up to `count` tasks that need at most `fresh` new places among the results. A suspect is taken alone. */
   take(count: number, fresh: number): Task[];
+  /**
+   * Takes one task for one of the free workers. If it returns undefined, it has nothing ready until the next plan. Called
+   * only if `peek(fresh)` finds a task.
+   *
+   * @param inTurn - no task may overtake the one that `peek` finds
+   */
+  takeFor?(free: readonly FreeWorker[], fresh: number, inTurn: boolean): readonly [Task, WorkerId] | undefined;
   /** Called when tasks are settled, so that tasks that waited for them can go. */
   settled(tasks: readonly Task[]): void;
   /** Called for a task that had its outcome without being queued, so that no place is kept for it. */

@@ -84,3 +84,6 @@ export interface Task extends KeyAndPriority {
 
 /** What a task keeps from the controllers that had it before. */
 export type Inherited = Partial<Pick<Task, 'index' | 'attempts' | 'losses' | 'suspect' | 'history'>>;
+
+/** The outcome of a task, for its duplicates: its result, or the task itself with its failed attempts. */
+export type SharedOutcome = { readonly worker: WorkerId; readonly value: unknown } | { readonly failed: Task };

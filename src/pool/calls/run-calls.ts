@@ -1,9 +1,10 @@
 import type { Source } from '../../base/contract/source.js';
 import type { FeedId } from '../../base/contract/task.js';
-import type { QueueKind, TaskQueue } from '../../base/contract/task-queue.js';
+import type { QueueKind } from '../../base/contract/task-queue.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { FeedPorts } from '../../dispatch/feed-ports.js';
 import type { Call, PromiseSink } from '../../results/promise-sink.js';
+import type { FeedQueue } from '../pool-types.js';
 import type { ReuseWatch } from '../reused-task-warning.js';
 import { AbortableCalls } from './abort-calls.js';
 
@@ -54,7 +55,7 @@ export class RunCalls {
     return this.count;
   }
 
-  add(value: unknown, call: Call, queue: () => TaskQueue): void {
+  add(value: unknown, call: Call, queue: () => FeedQueue): void {
     if (this.count === 0) this.open(queue(), call.label);
     const index = this.count++;
     const { signal, timeout, transfer } = call;
@@ -75,11 +76,13 @@ export class RunCalls {
   private cancel(aborted: readonly number[], reason: unknown): void {
     this.reuse?.forget();
     const indices: number[] = [];
-    for (const index of aborted) {
-      if (this.dispatcher.spares(this.feed, index, reason)) this.sink.rejectEarly(index, reason);
-      else indices.push(index);
-    }
-    this.dispatcher.apply({ type: 'tasks-cancelled', feed: this.feed, indices, reason, at: this.now() });
+    this.dispatcher.together(() => {
+      for (const index of aborted) {
+        if (this.dispatcher.spares(this.feed, index, reason)) this.sink.rejectEarly(index, reason);
+        else indices.push(index);
+      }
+      this.dispatcher.apply({ type: 'tasks-cancelled', feed: this.feed, indices, reason, at: this.now() });
+    });
   }
 
   /** Ends the feed: no more calls will come. */
@@ -91,13 +94,13 @@ export class RunCalls {
     this.dispatcher.apply({ type: 'feed-cancelled', feed: this.feed, reason, at: this.now() });
   }
 
-  private open(queue: TaskQueue, label: string | undefined): void {
+  private open(queue: FeedQueue, label: string | undefined): void {
     const { reuse } = this;
     this.dispatcher.open(
       {
         id: this.feed,
         solver: this.solver,
-        queue,
+        ...queue,
         label,
         adopt:
           reuse &&

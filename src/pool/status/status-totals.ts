@@ -1,13 +1,14 @@
 import type { Phase, PoolStatus, SolverStatus } from '../../base/contract/pool-status.js';
 import type { FeedId } from '../../base/contract/task.js';
-import type { Feed, PlanState, SolverLedger } from '../../dispatch/plan/model/plan-state.js';
+import type { PlanView, SolverLedger } from '../../dispatch/plan/model/plan-state.js';
+import type { FeedView, View } from '../../dispatch/plan/model/view.js';
 import { withText } from './status-text.js';
 import type { PlainStatus } from './throughput.js';
 
 /** Adds up the counts of a pool's status. `totals` returns the number of tasks that was announced for a stream. */
 export function statusOf(
   phase: Phase,
-  state: Readonly<PlanState>,
+  state: PlanView,
   totals: (feed: FeedId) => number | undefined,
   rest: Pick<PlainStatus, 'closing' | 'dropped' | 'lostWorkers' | 'failedReplacements' | 'lingering' | 'workers'>,
 ): Omit<PlainStatus, 'queuedMs' | 'ranMs'> {
@@ -31,7 +32,7 @@ export type TaskCounts = Record<Exclude<keyof SolverStatus, 'queuedMs' | 'ranMs'
 
 /** Adds up the counts of each named solver. */
 export function countsBySolver(
-  { solvers, feeds }: Readonly<PlanState>,
+  { solvers, feeds }: PlanView,
   offered: readonly string[] | undefined,
 ): Map<string, TaskCounts> {
   const sums = new Map([...solvers].map(([name, ledger]) => [name, closedCounts(ledger)]));
@@ -42,14 +43,14 @@ export function countsBySolver(
   return sums;
 }
 
-const closedCounts = ({ closedFeedCounts }: SolverLedger): TaskCounts => ({
+const closedCounts = ({ closedFeedCounts }: View<SolverLedger>): TaskCounts => ({
   ...closedFeedCounts,
   queued: 0,
   inFlight: 0,
   waitingRetry: 0,
 });
 
-function addFeed(sum: TaskCounts, feed: Feed): void {
+function addFeed(sum: TaskCounts, feed: FeedView): void {
   sum.pulled += feed.pulled;
   sum.enqueued += feed.enqueued;
   const delayed = feed.delayed?.size ?? 0;

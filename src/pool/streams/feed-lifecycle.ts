@@ -3,7 +3,7 @@ import { warn } from '#platform';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
-import type { QueueKind, TaskQueue } from '../../base/contract/task-queue.js';
+import type { QueueKind } from '../../base/contract/task-queue.js';
 import { asSourceError } from '../../base/errors/as-source-error.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { StreamCounts } from '../../base/errors/error-classes.js';
@@ -13,7 +13,7 @@ import type { PoolMembership } from '../../quorum/pool-members.js';
 import type { MemberHandle } from '../../quorum/quorum-members.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
 import { NO_SOURCE } from '../calls/run-calls.js';
-import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
+import type { Ending, FeedHandle, FeedQueue, FeedRequest } from '../pool-types.js';
 import { ReuseWatch } from '../reused-task-warning.js';
 import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
 import { type EarlyEnd, incompleteError } from './incomplete-stream-error.js';
@@ -27,7 +27,7 @@ export interface FeedPool extends ByteLimitOptions {
   readonly maxUnsettled: number;
   /** Limits for schedulers that run in threads of their own. */
   readonly patience: SourceStartOptions;
-  queue(kind: QueueKind): TaskQueue;
+  queue(kind: QueueKind): FeedQueue;
   now(): number;
   /** Runs `work` after so many milliseconds. */
   after(ms: number, work: () => void): Subscription;
@@ -320,7 +320,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
       {
         id,
         solver: request.solver,
-        queue: pool.queue(request.queue),
+        ...pool.queue(request.queue),
         maxUnsettled: pool.maxUnsettled,
         growsWithSlots: request.growsWithSlots,
         adopt: reuse ? (task) => void reuse.queued(task) : request.adopt,

@@ -2,6 +2,7 @@ import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { type PlanState, unsettled } from '../../../src/dispatch/plan/model/plan-state.js';
 import { must } from './broken.js';
+import { keysOf, permitGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 
 export type Fate = 'done' | 'failed' | 'cancelled';
@@ -106,7 +107,7 @@ export class Books {
     const mayWait =
       !state.rateLimiter && ledger.abandoned.size === 0 && (state.canSeeRunning || tasks[0]?.timeout === undefined);
     must(
-      state.windows !== undefined || mayWait || ahead.length <= state.concurrency,
+      state.assigner !== undefined || mayWait || ahead.length <= state.concurrency,
       'nothing waits behind what was abandoned, nor with a limit that nobody could count, nor where its begin is counted',
       () => ({ worker, first, ahead: ahead.length }),
     );
@@ -114,7 +115,7 @@ export class Books {
       const entry = ledger.openLeases[first + i - ledger.firstOpenLease];
       must(entry === task, 'a lease is in the ledger', () => [worker, first + i]);
       must(
-        (task.feed === feed || !!state.windows) && !this.over[task.feed],
+        (task.feed === feed || !!state.assigner) && !this.over[task.feed],
         'a lease is of a feed that is on',
         () => task.id,
       );
@@ -127,7 +128,7 @@ export class Books {
       this.scripts[task.id] = task.value as TaskScript;
       if (this.begun[task.id]) return;
       const latest = this.latest[feed] ?? -1;
-      const mayOvertake = !!state.windows || state.feeds.get(feed)?.routed !== undefined;
+      const mayOvertake = !!state.assigner || keysOf(state)?.queues.has(feed) || !!permitGateOf(state);
       must(mayOvertake || task.id > latest, 'first attempts are handed out in pull order', () => ({
         task: task.id,
         after: latest,

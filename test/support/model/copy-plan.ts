@@ -35,7 +35,7 @@ export function tasksIn(queue: TaskQueue): { lane: readonly Task[]; waiting: rea
  * the copy as well. Finished attempts are shared: they are replaced, never changed.
  */
 export function copyPlan(state: PlanState): PlanState {
-  if (state.router || state.windows) return deepCopy(state);
+  if (state.control) return deepCopy(state);
   const copies = new Map<Task, Task>();
   const copyTask = (task: Task): Task => {
     const known = copies.get(task);
@@ -92,6 +92,7 @@ export function copyPlan(state: PlanState): PlanState {
   };
   return {
     ...state,
+    policies: [],
     rateLimiter: pace,
     workers,
     feeds,

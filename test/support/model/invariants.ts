@@ -12,13 +12,14 @@ import { nextReadyTask } from '../../../src/dispatch/plan/rules/ready-tasks.js';
 import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { must } from './broken.js';
 import { tasksIn, tasksOf } from './copy-plan.js';
+import { keysOf, permitGateOf, shutGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 
 /** Checks everything that must hold of the ledger after every event. */
 export function checkPlan(state: PlanState): void {
   const held = new Map<number, number>();
   for (const worker of state.workers.values())
-    checkWorker(worker, held, state.windows?.leased.get(worker.id)?.length ?? worker.unanswered);
+    checkWorker(worker, held, state.assigner?.jointLeases(worker.id).length ?? worker.unanswered);
   for (const feed of state.feeds.values()) {
     checkCounts(feed);
     checkOrder(feed);
@@ -37,7 +38,7 @@ export function checkPlan(state: PlanState): void {
     must(feed.sourceOpen || unsettled > 0, 'a feed is over once nothing of it is left', () => feed.id);
   }
   must(held.size === 0, 'no lease of a feed that is over is open', () => [...held]);
-  if (!state.windows) checkLiveness(state);
+  if (!state.assigner && !shutGateOf(state) && !permitGateOf(state)) checkLiveness(state);
   checkPast(state);
 }
 
@@ -243,7 +244,7 @@ function checkLiveness(state: PlanState): void {
   const isHeldUp = waiting.length > 0 && !state.paused && state.rateLimiter?.count === state.rateLimiter?.limit;
   must(
     !state.rateLimiter ||
-      state.router?.timers.least !== undefined ||
+      keysOf(state)?.timers.least !== undefined ||
       (state.wakeAt !== undefined) === isHeldUp ||
       [...state.feeds.values()].some((feed) => feed.isCoalescing),
     'the pool is woken when it may hand out again, if somebody waits for that',

@@ -3,6 +3,7 @@ import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import type { Books } from './books.js';
 import { tasksIn } from './copy-plan.js';
+import { keysOf, permitGateOf, shutGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 import { keyOfWindows } from './window-model.js';
 import type { Answer, Held, WorkerModel } from './worker-model.js';
@@ -53,8 +54,9 @@ export function keyOf(world: World): string {
   for (const worker of workers) key += keyOfWorker(worker, plan.workers.get(worker.id)?.firstOpenLease ?? 0, rank);
   for (const { id, worker, next, failures, waiting } of crew.slots)
     key += `@${id}${worker ?? '-'},${next ?? '-'}${failures}${when(waiting, 'w')}`;
-  if (plan.router) key += world.routing.keyOf(plan);
-  if (plan.windows) key += keyOfWindows(plan);
+  if (keysOf(plan)) key += world.routing.keyOf(plan);
+  if (plan.assigner) key += keyOfWindows(plan);
+  if (plan.control) key += `${when(!!shutGateOf(plan), 'G')}${permitGateOf(plan)?.asked.toSorted()}`;
   for (const task of timers) key += `t${rank[task]}`;
   return key;
 }

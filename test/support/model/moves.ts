@@ -1,7 +1,10 @@
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
-import { firstLeases } from '../../../src/dispatch/plan/windows/window-events.js';
+import { withFirstLeases } from '../../../src/dispatch/plan/policies/joint-leases.js';
+import type { Policy } from '../../../src/dispatch/plan/policies/policy.js';
 import { must } from './broken.js';
+import { tasksOf } from './copy-plan.js';
 import type { PlaceModel } from './crew-model.js';
+import { ShutGate, shutGateOf } from './policies.js';
 import { arrive, boot, canEnd, canGive, die, finish, flush, give, hangs, type WorkerModel } from './worker-model.js';
 import type { World } from './world.js';
 import { checkWorld } from './world-checks.js';
@@ -32,11 +35,13 @@ export type Move =
     }
   | { readonly type: 'task-ends' | 'task-gives'; readonly worker: number; readonly place: number }
   | { readonly type: 'worker-dies'; readonly worker: number; readonly unheard: number }
-  | { readonly type: 'retry-due'; readonly task: number }
+  | { readonly type: 'retry-due' | 'outcome-arrives'; readonly task: number }
   | { readonly type: 'replacement-starts'; readonly place: number }
   | {
       readonly type:
         | 'answers-come-again'
+        | 'gate-shuts'
+        | 'gate-opens'
         | 'pool-pauses'
         | 'pool-resumes'
         | 'pool-closes'
@@ -71,6 +76,9 @@ const KINDS: Record<Kind, true> = {
   'has-served': true,
   'idles-too-long': true,
   'retry-due': true,
+  'outcome-arrives': true,
+  'gate-shuts': true,
+  'gate-opens': true,
   'replacement-starts': true,
   'answers-come-again': true,
   'pool-pauses': true,
@@ -117,6 +125,7 @@ export function dueMoves(world: World): Move[] {
   for (const task of world.timers) moves.push({ type: 'retry-due', task });
   for (const { id, waiting } of world.crew.slots) if (waiting) moves.push({ type: 'replacement-starts', place: id });
   if (world.plan.wakeAt !== undefined) moves.push({ type: 'pool-wakes' });
+  if (shutGateOf(world.plan)) moves.push({ type: 'gate-opens' });
   if (world.plan.paused) moves.push({ type: 'pool-resumes' });
   if (!world.ending && world.feeds.every(({ phase }) => phase === 'ended')) moves.push({ type: 'pool-closes' });
   return moves;
@@ -141,8 +150,11 @@ export function mishaps(world: World): Move[] {
       moves.push({ type: 'task-cancelled', feed: id, index });
   }
   if (!world.script.mission && !world.ending) moves.push({ type: 'pool-closes' });
-  if (world.budget.moments > 0 && (world.plan.rateLimiter?.count || world.plan.router || world.plan.windows))
+  if (world.budget.moments > 0 && (world.plan.rateLimiter?.count || world.plan.control))
     moves.push({ type: 'time-passes' });
+  if (world.budget.gates > 0 && !world.finished && !shutGateOf(world.plan)) moves.push({ type: 'gate-shuts' });
+  if (world.budget.shares > 0)
+    for (const task of world.routing.unbegun(tasksOf(world.plan))) moves.push({ type: 'outcome-arrives', task });
   // A mission may still pause after its scheduler has ended.
   const mayPause = !world.plan.paused && !world.finished && (world.script.mission || !world.ending);
   if (mayPause && world.budget.pauses > 0) moves.push({ type: 'pool-pauses' });
@@ -173,7 +185,7 @@ const abandonedBy = ({ plan }: World, worker: number): number[] => [
 function timeIsUp({ plan, script }: World, { id, running }: WorkerModel, which: 'due' | 'possible'): Move[] {
   const ledger = plan.workers.get(id);
   if (!ledger || ledger.isTerminating) return [];
-  const seen = plan.windows ? { ...ledger, openLeases: firstLeases(plan.windows, ledger) } : ledger;
+  const seen = withFirstLeases(plan, ledger);
   const timeout = (lease: number): number | undefined => taskOf(seen, lease)?.timeout;
   const limited = running.filter(({ lease }) => timeout(lease) !== undefined);
   const stuck = limited.filter(hangs);
@@ -264,6 +276,17 @@ export function make(world: World, move: Move): void {
       break;
     case 'retry-due':
       world.retryDue(move.task);
+      break;
+    case 'outcome-arrives':
+      world.budget.shares--;
+      world.share(move.task);
+      break;
+    case 'gate-shuts':
+      world.budget.gates--;
+      world.changePolicies(() => ({ type: 'policy-added', policy: new ShutGate() }));
+      break;
+    case 'gate-opens':
+      world.changePolicies((plan) => ({ type: 'policy-removed', policy: shutGateOf(plan) as Policy }));
       break;
     case 'replacement-starts':
       world.crew.refill(world.crew.slots.find(({ id }) => id === move.place) as PlaceModel);

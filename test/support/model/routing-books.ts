@@ -5,8 +5,10 @@ import type { Feed, PlanState } from '../../../src/dispatch/plan/model/plan-stat
 import { resultRoom } from '../../../src/dispatch/plan/model/result-room.js';
 import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { byRank } from '../../../src/dispatch/queue/routing/entry.js';
+import type { KeyPolicy } from '../../../src/dispatch/queue/routing/key-policy.js';
 import { must } from './broken.js';
 import { entriesOf, tasksIn, tasksOf } from './copy-plan.js';
+import { keysOf } from './policies.js';
 import type { TaskScript, WorldScript } from './script.js';
 
 export const marksOf = (tasks: readonly TaskScript[]): Marks[] =>
@@ -44,16 +46,19 @@ export class RoutingBooks {
         this.handOut(state, open, task, command.worker, command.first + i);
     }
     for (const feed of state.feeds.values()) this.checkQueue(state, open, feed);
-    must(open.length > 0 || state.router?.duplicates.size === 0, 'ids that are done take no memory', () => state.now);
+    must(open.length > 0 || keysOf(state)?.duplicates.size === 0, 'ids that are done take no memory', () => state.now);
     return executed;
   }
 
   /** The part of the state of routing on which the future depends. */
-  keyOf({ feeds, workers, router, now }: PlanState): string {
-    const history = (router as NonNullable<typeof router>).history;
+  keyOf(plan: PlanState): string {
+    const { feeds, workers, now } = plan;
+    const { history, queues, duplicates } = keysOf(plan) as KeyPolicy;
     const recent = [...workers.keys()].sort((a, b) => history.turnOf(a) - history.turnOf(b));
     let key = `${recent.map((id) => `${id}${history.latestOf(id)}`)}${[...Reflect.get(history, 'owners')].sort()}`;
-    for (const { id, routed } of feeds.values()) {
+    for (const { id, spared } of Reflect.get(duplicates, 'byId').values()) if (spared) key += `s${id}`;
+    for (const { id } of feeds.values()) {
+      const routed = queues.get(id);
       if (!routed) continue;
       const { rate } = this.rulesOf(id) as Routing;
       for (const each of this.handOuts) {
@@ -66,6 +71,18 @@ export class RoutingBooks {
       }
     }
     return key;
+  }
+
+  /** Returns the tasks with an id that has not been handed out, and has no outcome. */
+  unbegun(open: readonly Task[]): number[] {
+    return open
+      .filter((task) => idOf(task) && !this.begun.has(task.id) && !this.isDuplicate(open, task))
+      .map(({ id }) => id);
+  }
+
+  /** Records that a task and its duplicates must get an outcome from elsewhere. */
+  owe(open: readonly Task[], task: Task, outcome: unknown): void {
+    for (const { id } of [task, ...duplicatesOf(open, task)]) this.owed.set(id, outcome);
   }
 
   private rulesOf(feed: number): Routing | undefined {
@@ -120,7 +137,8 @@ export class RoutingBooks {
   }
 
   private checkQueue(state: PlanState, open: readonly Task[], feed: Feed): void {
-    const { id, routed, lockedKeys } = feed;
+    const { id, lockedKeys } = feed;
+    const routed = keysOf(state)?.queues.get(id);
     if (!routed) return;
     const { rate, patience } = this.rulesOf(id) as Routing;
     const { waiting } = tasksIn(routed);
@@ -137,7 +155,7 @@ export class RoutingBooks {
       () => id,
     );
     if (routed.ready > 0) return;
-    if (state.router?.passing.has(id)) {
+    if (keysOf(state)?.passing.has(id)) {
       const dueAt = (routed.peek(resultRoom(feed))?.queuedAt ?? state.now) + patience;
       const isWoken = state.wakeAt !== undefined && (state.wakeAt <= dueAt || state.rateLimiter !== undefined);
       must(dueAt > state.now && isWoken, 'a task waits for its worker only with patience', () => id);

@@ -26,6 +26,8 @@ export interface TaskScript {
   readonly isTiny?: boolean;
   /** An earlier controller has made an attempt, which failed. */
   readonly isInherited?: boolean;
+  /** It is parked once, until its permit comes. */
+  readonly needsPermit?: boolean;
 }
 
 /** One stream of tasks. */
@@ -54,6 +56,8 @@ export interface FeedScript {
   /** Number of tasks that may be cancelled one by one. */
   readonly taskCancels: number;
   readonly routing?: Routing;
+  /** As among calls, a cancelled task goes on while its duplicates wait for it. */
+  readonly sparesLeaders?: boolean;
 }
 
 /** A small world: its workers and feeds, and what may go wrong. */
@@ -97,6 +101,10 @@ export interface WorldScript {
   readonly sendMs: number;
   /** How often a worker may get other labels. */
   readonly relabels: number;
+  /** How often a policy may hold all tasks back. It is removed at some time. */
+  readonly gates: number;
+  /** How often another controller may bring the outcome of an id. */
+  readonly shares: number;
 }
 
 export const task = (name: string, more: Partial<TaskScript> = {}): TaskScript => ({
@@ -149,5 +157,7 @@ export const world = (feeds: readonly FeedScript[], more: Partial<WorldScript> =
   taskMs: 10,
   sendMs: 0,
   relabels: 0,
+  gates: 0,
+  shares: 0,
   ...more,
 });

@@ -3,13 +3,14 @@ import type { Command } from '../../../src/dispatch/plan/model/events-and-comman
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom } from '../../../src/dispatch/plan/model/result-room.js';
-import { type WindowState, windowsOf } from '../../../src/dispatch/plan/model/window-state.js';
-import { queueOf } from '../../../src/dispatch/plan/windows/fill-windows.js';
 import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { Regroup } from '../../../src/dispatch/queue/windows/waiting-windows.js';
+import { queueOf } from '../../../src/dispatch/queue/windows/window-lane.js';
+import type { WindowPolicy } from '../../../src/dispatch/queue/windows/window-policy.js';
 import type { Books } from './books.js';
 import { must } from './broken.js';
 import { tasksOf } from './copy-plan.js';
+import { windowsOf } from './policies.js';
 import { type TaskScript, task as taskScript, type WorldScript } from './script.js';
 import { fails, type Held, hangs } from './worker-model.js';
 
@@ -27,7 +28,8 @@ export function asWindow(members: readonly Held[]): Held {
 
 /** The part of the state of windows on which the future depends. */
 export function keyOfWindows(state: PlanState): string {
-  const { waiting, leased, stalled } = state.windows as WindowState;
+  const { common, held: leased } = windowsOf(state) as WindowPolicy;
+  const { waiting, stalled } = common;
   let key = `W${[...stalled]}`;
   for (const window of [...waiting.all.values(), ...waiting.full]) {
     key += `[${[...window.tasks].map((task) => scriptOf(task).name)}]${window.dueAt - state.now}`;
@@ -49,12 +51,12 @@ export function checkWindows(
   books: Books,
   commands: readonly Command[],
 ): Command[] {
-  const windows = state.windows as WindowState;
+  const windows = windowsOf(state) as WindowPolicy;
   for (const command of commands) {
     if (command.type === 'lease') checkLease(state, script, command.tasks);
     else if (command.type === 'fail' && books.begun[command.task.id]) checkFailure(script, command.task);
     else if (command.type === 'abort') {
-      const window = windowsOf(windows, command.worker).find(({ leases }) => leases[0] === command.leases[0]);
+      const window = windows.jointLeases(command.worker).find(({ leases }) => leases[0] === command.leases[0]);
       const isWanted = window?.leases.some((lease) => taskOf(state.workers.get(command.worker), lease));
       must(isWanted === false, 'a window is aborted only when none of its tasks is wanted', () => command);
     }
@@ -95,14 +97,14 @@ function checkFailure(script: WorldScript, task: Task): void {
   must(failures + hangs + task.losses > 0 || canBeLate, 'a good task does not fail with a bad one', () => name);
 }
 
-function checkLedger(state: PlanState, windows: WindowState): void {
+function checkLedger(state: PlanState, windows: WindowPolicy): void {
   for (const { id, unanswered } of state.workers.values()) {
-    const held = windowsOf(windows, id);
+    const held = windows.jointLeases(id);
     must(held.length <= state.concurrency, 'a worker has no more windows than it can run', () => id);
     must(held.flatMap(({ leases }) => leases).length === unanswered, 'each lease is in a window', () => id);
   }
   must(
-    [...windows.leased.keys()].every((id) => state.workers.has(id)),
+    [...windows.held.keys()].every((id) => state.workers.has(id)),
     'windows go with their worker',
     () => state.now,
   );
@@ -113,12 +115,12 @@ function checkLedger(state: PlanState, windows: WindowState): void {
     const open = size + feed.inFlight + feed.waitingRetry.size + feed.lockedKeys.size;
     must(groups.size <= open, 'the groups of settled tasks take no memory', () => feed.id);
   }
-  const waiting = [...windows.waiting.all.values()].flatMap(({ tasks }) => [...tasks]);
+  const waiting = [...windows.common.waiting.all.values()].flatMap(({ tasks }) => [...tasks]);
   must(waiting.length === staged, 'each staged task is in a window', () => staged);
 }
 
 /** Checks that, while a worker is idle, a window waits only if it can still grow, and only until it is due. */
-function checkProgress(state: PlanState, { waiting }: WindowState, { window }: WorldScript): void {
+function checkProgress(state: PlanState, { common: { waiting } }: WindowPolicy, { window }: WorldScript): void {
   const feeds = [...state.feeds.values()];
   const isIdle = [...state.workers.values()].some(({ accepting, unanswered }) => accepting && unanswered === 0);
   const isHeld = state.paused || (state.rateLimiter?.count && state.wakeAt !== undefined);

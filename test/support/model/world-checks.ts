@@ -35,7 +35,7 @@ export function checkVerdict({ said, feeds, plan, books, timers, workers, crew }
 /** Checks what must hold between two steps. */
 export function checkWorld(world: World): void {
   checkLeases(world);
-  if (!world.plan.windows) checkNobodyWaits(world);
+  if (!world.plan.assigner) checkNobodyWaits(world);
   checkRetried(world);
   for (const { id, script, backlog, cut, early, untold } of world.feeds) {
     const entry = world.plan.feeds.get(id);
@@ -116,7 +116,7 @@ function checkLeases({ workers, plan, script: { echoes } }: World): void {
       facts,
     );
     must(
-      suspects === 0 || (plan.windows?.leased.get(id) ?? held).length === 1,
+      suspects === 0 || (plan.assigner?.jointLeases(id) ?? held).length === 1,
       'a suspect has nobody beside it',
       facts,
     );

@@ -11,6 +11,7 @@ import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import { newPlanState, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { hasAbandoned, isQuiet, wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
+import type { PolicyNote } from '../../../src/dispatch/plan/policies/policy.js';
 import { record } from '../../../src/dispatch/plan/record.js';
 import { hasAmpleRoom } from '../../../src/dispatch/plan/rules/batch-size.js';
 import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
@@ -27,6 +28,7 @@ import { CrewModel, type CrewModelEvents, type LossModel } from './crew-model.js
 import { deepCopy } from './deep-copy.js';
 import { type FeedModel, feedModel } from './feed-model.js';
 import { checkPlan } from './invariants.js';
+import { keysOf, permitGateOf, policiesOf } from './policies.js';
 import { marksOf, RoutingBooks } from './routing-books.js';
 import type { FeedScript, TaskScript, WorldScript } from './script.js';
 import { asWindow, checkWindows } from './window-model.js';
@@ -39,7 +41,17 @@ const LIMIT_MS = 10;
 /** How many mishaps of each kind may still happen. */
 export type Budget = Pick<
   WorldScript,
-  'losses' | 'echoes' | 'timeouts' | 'forced' | 'recycles' | 'leaves' | 'pauses' | 'moments' | 'relabels'
+  | 'losses'
+  | 'echoes'
+  | 'timeouts'
+  | 'forced'
+  | 'recycles'
+  | 'leaves'
+  | 'pauses'
+  | 'moments'
+  | 'relabels'
+  | 'gates'
+  | 'shares'
 >;
 
 /**
@@ -70,8 +82,22 @@ export class World implements CrewModelEvents {
   private isOwner: boolean;
 
   constructor(script: WorldScript, from?: World) {
-    const { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments, relabels, workers, atFirst, running } =
-      script;
+    const {
+      losses,
+      echoes,
+      timeouts,
+      forced,
+      recycles,
+      leaves,
+      pauses,
+      moments,
+      relabels,
+      gates,
+      shares,
+      workers,
+      atFirst,
+      running,
+    } = script;
     this.script = script;
     this.plan = from
       ? from.plan
@@ -82,7 +108,7 @@ export class World implements CrewModelEvents {
     this.feeds = from ? from.feeds.map((feed) => ({ ...feed })) : script.feeds.map((feed, i) => feedModel(i + 1, feed));
     this.budget = from
       ? { ...from.budget }
-      : { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments, relabels };
+      : { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments, relabels, gates, shares };
     this.crew = new CrewModel({ min: atFirst, max: workers }, running === 'known', this, from?.crew);
     if (from) this.copyRest(from);
     else this.start();
@@ -115,7 +141,14 @@ export class World implements CrewModelEvents {
       const events = this.events.splice(0);
       const checks = events.flatMap((each) => (each.type === 'answered' ? [checkAnswers(this.plan, each)] : []));
       const state = this.plan;
+      const parked = permitGateOf(state)?.asked ?? [];
+      const known = parked.length;
       const commands = plan(state, events);
+      // A permit comes as a retry does. The slot that its task did not take is offered again.
+      for (const task of parked.slice(known)) {
+        this.timers.push(task);
+        this.events.push({ type: 'woken' });
+      }
       checkPlan(state);
       const executed = this.executed(state, commands);
       for (const check of checks) check(executed);
@@ -134,13 +167,15 @@ export class World implements CrewModelEvents {
     feed.phase = 'open';
     feed.member = 'busy';
     const { maxUnsettled, resultCapacity, maxAttempts, limit, rerun, ordered } = feed.script;
+    const queueKind = { ranked: false, keyed: false, ordered, routing: feed.script.routing };
     const hasTimeouts = limit === 'limited';
     const timeout = hasTimeouts ? LIMIT_MS : undefined;
     this.dispatch({
       type: 'feed-opened',
       feed: {
         id,
-        queue: makeQueue({ ranked: false, keyed: false, ordered, routing: feed.script.routing }),
+        queue: makeQueue(queueKind),
+        queueKind,
         maxUnsettled,
         resultCapacity,
         maxAttempts,
@@ -191,9 +226,29 @@ export class World implements CrewModelEvents {
 
   cancelTask(id: number, index: number): void {
     this.feed(id).cancelsLeft--;
+    this.own();
+    const task = tasksOf(this.plan).find((each) => each.feed === id && each.index === index);
+    if (task && this.feed(id).script.sparesLeaders && keysOf(this.plan)?.spares(task))
+      return this.dispatch({ type: 'leader-spared', task, reason: 'cancelled' });
     this.dispatch({ type: 'tasks-cancelled', feed: id, indices: [index], reason: 'cancelled', at: 0 });
     const left = tasksOf(this.plan).filter((task) => task.feed === id && task.index === index);
     must(left.length === 0, 'a task that is cancelled has its outcome, and so have its children', () => left);
+  }
+
+  /** Another controller has the outcome of a task that waits. */
+  share(id: number): void {
+    this.own();
+    const open = tasksOf(this.plan);
+    const task = open.find((each) => each.id === id) as Task;
+    this.routing.owe(open, task, 'shared');
+    this.dispatch({ type: 'outcome-shared', task, outcome: { worker: 0, value: 'shared' } });
+  }
+
+  /** Adds or removes a policy. */
+  changePolicies(note: (plan: PlanState) => PolicyNote): void {
+    this.own();
+    record(this.plan, note(this.plan));
+    this.dispatch({ type: 'woken' });
   }
 
   take(id: number): void {
@@ -316,8 +371,8 @@ export class World implements CrewModelEvents {
 
   /** Checks the commands of a plan. Returns them without the outcomes of duplicates. */
   private executed(state: PlanState, commands: readonly Command[]): readonly Command[] {
-    if (state.windows) return checkWindows(state, this.script, this.books, commands);
-    return state.router ? this.routing.enter(state, commands) : commands;
+    if (state.assigner) return checkWindows(state, this.script, this.books, commands);
+    return keysOf(state) ? this.routing.enter(state, commands) : commands;
   }
 
   private settleAnswers(worker: number, { answers }: Outcomes): void {
@@ -359,6 +414,7 @@ export class World implements CrewModelEvents {
   }
 
   private start(): void {
+    for (const policy of policiesOf(this.script)) record(this.plan, { type: 'policy-added', policy });
     this.crew.start(this.script.coldStart);
     if (this.script.mission) this.open(1);
   }
@@ -399,7 +455,11 @@ export class World implements CrewModelEvents {
         record(this.plan, { type: 'sending', tasks, at: this.plan.now });
         this.pass(sendMs);
         record(this.plan, { type: 'sent', feed, count: tasks.length, copyingMs: sendMs, at: this.plan.now });
-        return this.crew.send(command.worker, this.plan.windows ? [asWindow(held)] : held);
+        return this.crew.send(command.worker, this.plan.assigner ? [asWindow(held)] : held);
+      }
+      case 'cancel-leader': {
+        const { task, reason } = command;
+        return this.dispatch({ type: 'tasks-cancelled', feed: task.feed, indices: [task.index], reason, at: 0 });
       }
       case 'credit':
         return this.crew.credit(command.worker, command.lease, command.until);

@@ -1,12 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { PlanConfig } from '../../../src/dispatch/plan/model/plan-state.js';
-import { RoutingQueue } from '../../../src/dispatch/queue/routing/routing-queue.js';
 import { routingOf } from '../../../src/pool/options/routing-option-rules.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 
 const [GPU, ANY] = [1, 2];
 
-function planning(config: Partial<PlanConfig> = {}) {
+function planning(config: ConstructorParameters<typeof Planning>[0] = {}) {
   const p = new Planning({ hasLabels: true, ...config });
   p.open(GPU, { label: 'gpu' });
   p.open(ANY);
@@ -61,7 +59,7 @@ it('takes tasks back only for a worker that may run them', () => {
 
 it('an affinity chooses among the workers with the label', () => {
   const { p, join } = planning();
-  p.open(3, { label: 'gpu', queue: new RoutingQueue(routingOf({}), false) });
+  p.open(3, { label: 'gpu', queueKind: { ranked: false, keyed: false, ordered: false, routing: routingOf({}) } });
   join(1);
   join(2, 'gpu');
   const marks = [1, 2].map((key) => ({ key, priority: 0, affinity: key }));

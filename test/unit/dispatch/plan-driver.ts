@@ -14,7 +14,11 @@ import {
   type WorkerLedger,
 } from '../../../src/dispatch/plan/model/plan-state.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
+import { record } from '../../../src/dispatch/plan/record.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
+import { KeyPolicy } from '../../../src/dispatch/queue/routing/key-policy.js';
+import { WindowPolicy } from '../../../src/dispatch/queue/windows/window-policy.js';
+import { keysOf } from '../../support/model/policies.js';
 
 /** An answer of a worker: `count` consecutive leases from `first`. Exceptions are listed by position. */
 export interface Answering {
@@ -30,7 +34,7 @@ export interface Answering {
 export class Planning {
   state: PlanState;
 
-  constructor(config: Partial<PlanConfig> = {}) {
+  constructor({ window, ...config }: Partial<PlanConfig> & { window?: { size: number; withinMs: number } } = {}) {
     this.state = newPlanState({
       concurrency: 1,
       batch: 1,
@@ -39,6 +43,7 @@ export class Planning {
       canSeeRunning: true,
       ...config,
     });
+    if (window) record(this.state, { type: 'policy-added', policy: new WindowPolicy(window) });
   }
 
   apply(...events: PlanEvent[]): Command[] {
@@ -49,7 +54,8 @@ export class Planning {
   }
 
   open(id: number, config: Partial<FeedConfig> = {}): Command[] {
-    const { timeout } = config;
+    const { timeout, queueKind } = config;
+    if (queueKind && !keysOf(this.state)) record(this.state, { type: 'policy-added', policy: new KeyPolicy() });
     const hasTimeouts = timeout !== undefined;
     const limits = { maxUnsettled: 100, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
     const feed = { id, queue: new FifoQueue(), ...limits, ...config };

@@ -1,7 +1,7 @@
 import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
 import type { TasksFrame } from '../../../base/wire/worker-frames.js';
-import { NO_KEY, type PlanState } from '../../../pool/extension.js';
+import { NO_KEY, type PlanView } from '../../../pool/extension.js';
 import type { BatchMessage } from '../protocol/messages.js';
 import type { JournalEntries } from './journal-port.js';
 
@@ -13,7 +13,7 @@ const hasLostHost = ({ history = [] }: Task): boolean =>
 
 /** Adds to a frame what its host must know. */
 export function batchMessage(
-  { feeds, windows }: Readonly<PlanState>,
+  { feeds, assigner }: PlanView,
   slot: WorkerId,
   frame: TasksFrame,
   tasks: readonly Task[],
@@ -28,7 +28,7 @@ export function batchMessage(
     type: 'batch',
     slot,
     frame: skips ? { ...frame, skips } : frame,
-    timeouts: frame.timed ? timeoutsOf(tasks, windows !== undefined) : undefined,
+    timeouts: frame.timed ? timeoutsOf(tasks, assigner !== undefined) : undefined,
     alone: first.suspect ? (needsHost ? 'host' : 'worker') : undefined,
     hasKeys: first.key !== NO_KEY,
     names: entries?.names,

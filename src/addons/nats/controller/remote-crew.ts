@@ -81,7 +81,7 @@ export class RemoteCrew implements PoolCrew {
     this.meter = new ThroughputMeter(clock.now(), 1);
     this.engine = assemblePool(options, clock, () => this);
     this.limitResults = leader.journal ? undefined : streamBudgets(this.engine.stages.dispatcher, options.queueBytes);
-    this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now());
+    this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now(), options.window?.size ?? 1);
     const { shared } = options;
     this.gate =
       shared &&

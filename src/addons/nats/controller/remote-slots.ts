@@ -29,13 +29,16 @@ export class RemoteSlots {
   private readonly dispatcher: Dispatcher;
   private readonly journal: JournalPort | undefined;
   private readonly now: () => number;
+  /** The size of a window, or 1. */
+  private readonly tasksPerSlot: number;
   /** Number of unanswered tasks of each slot. */
   private readonly inHand = new Map<WorkerId, number>();
   /** Slots whose task is to have the host for itself, and has not begun. */
   private readonly awaitingHost = new Set<WorkerId>();
   private readonly failedDeliveries = new WeakMap<Task, number>();
 
-  constructor(engine: PoolEngine, journal: JournalPort | undefined, now: () => number) {
+  constructor(engine: PoolEngine, journal: JournalPort | undefined, now: () => number, tasksPerSlot: number) {
+    this.tasksPerSlot = tasksPerSlot;
     this.engine = engine;
     this.dispatcher = engine.stages.dispatcher;
     this.journal = journal;
@@ -161,7 +164,7 @@ export class RemoteSlots {
   private blame(slot: WorkerId): Blame {
     if (this.awaitingHost.has(slot)) return { running: [] };
     const held = this.held(slot);
-    const isBatch = held.length > 1 && !this.dispatcher.state.windows;
+    const isBatch = held.length > 1 && !this.dispatcher.state.assigner;
     const running: LeaseId[] = [];
     const charged: LeaseId[] = [];
     for (const [lease, task] of held)
@@ -231,7 +234,7 @@ export class RemoteSlots {
   }
 
   private resize(slots: number): void {
-    this.dispatcher.apply({ type: 'resized', by: slots * (this.engine.stages.windows?.options.size ?? 1) });
+    this.dispatcher.apply({ type: 'resized', by: slots * this.tasksPerSlot });
   }
 
   private held(slot: WorkerId): (readonly [LeaseId, Task])[] {

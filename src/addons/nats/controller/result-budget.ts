@@ -1,4 +1,4 @@
-import { DEFAULT_BYTES, type Dispatcher, type Feed, MAX_CREDIT, taskOf } from '../../../pool/extension.js';
+import { DEFAULT_BYTES, type Dispatcher, type FeedView, MAX_CREDIT, taskOf } from '../../../pool/extension.js';
 import type { Answer } from '../protocol/messages.js';
 
 /** Weight of a smaller result in the estimate. A larger one counts at once. */
@@ -10,7 +10,7 @@ export interface ResultBudgetConfig {
   readonly queueBytes: number;
   readonly isOrdered: boolean;
   slots(): number;
-  feed(): Readonly<Feed> | undefined;
+  feed(): FeedView | undefined;
   /** Tells the plan how much room is not to be used. */
   withhold(count: number): void;
 }
@@ -68,7 +68,7 @@ export function streamBudgets(
   dispatcher: Dispatcher,
   queueBytes: number = DEFAULT_BYTES,
 ): (answer: Answer, bytes: number) => void {
-  const budgets = new WeakMap<Feed, ResultBudget>();
+  const budgets = new WeakMap<FeedView, ResultBudget>();
   const measured = (slot: number, lease: number, ...size: Parameters<ResultBudget['measured']>): void => {
     const { state } = dispatcher;
     const task = taskOf(state.workers.get(slot), lease);

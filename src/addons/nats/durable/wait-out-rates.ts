@@ -1,4 +1,4 @@
-import type { Dispatcher, PlanState } from '../../../pool/extension.js';
+import type { Dispatcher, Policy } from '../../../pool/extension.js';
 import type { RunStore } from './run-store.js';
 import type { StateRecord } from './state-record.js';
 
@@ -16,11 +16,10 @@ export function waitOutRates(
   const periodMs = Math.max(options.rate?.perMs ?? 0, options.perKey?.rate?.perMs ?? 0);
   const waitMs = periodMs - Math.max(0, now - writtenAt - leaseMs);
   if (waitMs <= 0) return;
-  const state: PlanState = dispatcher.state;
-  const { gate } = state;
-  state.gate = { allowance: () => 0, parks: () => false };
+  const policy: Policy = { allowance: () => 0 };
+  dispatcher.record({ type: 'policy-added', policy });
   timers.after(waitMs, () => {
-    state.gate = gate;
+    dispatcher.record({ type: 'policy-removed', policy });
     dispatcher.apply({ type: 'woken' });
   });
 }

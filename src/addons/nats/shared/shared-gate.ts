@@ -3,14 +3,15 @@ import type { LeaseId, Task } from '../../../base/contract/task.js';
 import { refusal } from '../../../platform/option-rules.js';
 import {
   type Dispatcher,
-  type Feed,
-  type Gate,
+  type FeedView,
+  KeyPolicy,
   NO_KEY,
-  newRouter,
-  type PlanState,
+  type PlanControl,
+  type PlanView,
+  type Policy,
   type PoolEngine,
   taskOf,
-  type WorkerLedger,
+  type WorkerView,
 } from '../../../pool/extension.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import type { CheckedShared } from '../options/shared-limits.js';
@@ -36,11 +37,13 @@ export interface SharedGateConfig {
  * Lets the plan hand out only what the limits of all controllers allow. A permit of the whole pool is a ticket: it
  * belongs to no task, so tasks stay in their queues, where priorities, fairness and a pause apply.
  */
-export class SharedGate implements Gate {
+export class SharedGate implements Policy {
   readonly permits: Permits;
   private readonly shared: CheckedShared;
   private readonly dispatcher: Dispatcher;
-  private readonly state: PlanState;
+  private readonly state: PlanView;
+  private readonly keys: KeyPolicy;
+  private readonly windowSize: number | undefined;
   private readonly tasks: TaskPermits;
   private readonly needsTickets: boolean;
   /** Those that are not used yet, in the order of their line. */
@@ -52,8 +55,9 @@ export class SharedGate implements Gate {
   private mayPreempt = false;
 
   constructor({ options, shared, engine, ...rest }: SharedGateConfig) {
-    const { dispatcher } = engine.stages;
+    const { dispatcher, addons } = engine.stages;
     this.shared = shared;
+    this.windowSize = options.window?.size;
     this.dispatcher = dispatcher;
     this.state = dispatcher.state;
     this.needsTickets = Number.isFinite(shared.concurrency) || shared.rate !== undefined;
@@ -65,10 +69,7 @@ export class SharedGate implements Gate {
       replicas: shared.replicas,
       limitOf: (resource) => (resource === POOL ? shared : resource.startsWith('key') ? shared.perKey : LOCK),
       heard: (statement) => this.tasks.ids?.heard(statement),
-      decided: (permits) => {
-        for (const permit of permits) if (permit.claim.resource !== POOL) this.tasks.decided(permit);
-        this.wake();
-      },
+      decided: (permits) => this.wake(permits),
       ticked: () => {
         this.tasks.sweep(this.lacksTicket);
         this.mayPreempt = this.state.emittingOrderedFeeds.size > 0;
@@ -76,13 +77,9 @@ export class SharedGate implements Gate {
       },
     });
     this.tasks = new TaskPermits(this.permits, dispatcher, shared.perKey !== undefined, shared.ids);
-    const router = newRouter(this.state.now);
-    this.state.router = {
-      ...router,
-      duplicates: this.tasks.ids ?? router.duplicates,
-      parks: (task) => this.parks(task),
-    };
-    this.state.gate = this;
+    this.keys = new KeyPolicy(this.tasks.ids);
+    addons.useKeys(this.keys);
+    dispatcher.record({ type: 'policy-added', policy: this });
     engine.observe({
       cancelled: (tasks) => {
         for (const task of tasks) this.tasks.cancel(task);
@@ -98,17 +95,18 @@ export class SharedGate implements Gate {
       throw refusal('key', key, 'a string or a number where there is shared.perKey');
   }
 
-  allowance(worker: WorkerLedger, feed?: Feed, head?: Task): number {
+  allowance(worker: WorkerView, feed?: FeedView, head?: Task): number {
     const { tasks, needsTickets } = this;
     // A task that may get its permit in a moment keeps a slot free.
     const isReserved = tasks.undecided.size >= Math.max(1, this.state.totals.free);
-    if (!needsTickets && !(feed && head && tasks.concern(feed, head))) return isReserved ? 0 : Number.POSITIVE_INFINITY;
+    const isRouted = feed !== undefined && this.keys.queues.has(feed.id);
+    if (!needsTickets && !(head && tasks.concern(head, isRouted))) return isReserved ? 0 : Number.POSITIVE_INFINITY;
     // A task behind another one would hold its permit without running.
     if (worker.unanswered > 0) return 0;
     const parks = head !== undefined && tasks.areMissing(head);
     if (parks && isReserved) return 0;
     // With an affinity, the queue may choose another task.
-    if (parks && !feed?.routed?.hasAffinity) return 1;
+    if (parks && !feed?.queue.choosesWorker) return 1;
     if (!needsTickets || this.tickets[0]?.state === 'granted') return Number(this.permits.areValid);
     this.askForTickets();
     return 0;
@@ -118,11 +116,11 @@ export class SharedGate implements Gate {
     return this.tasks.areMissing(task);
   }
 
-  park(feed: Feed, task: Task): void {
-    this.tasks.park(feed, task);
+  parked(task: Task): void {
+    this.tasks.park(task);
   }
 
-  leased({ id }: WorkerLedger, lease: LeaseId, tasks: readonly Task[]): void {
+  leased({ id }: WorkerView, lease: LeaseId, tasks: readonly Task[]): void {
     const permits = this.tasks.use(tasks[0] as Task);
     const ticket = this.tickets.shift();
     if (ticket) {
@@ -132,7 +130,7 @@ export class SharedGate implements Gate {
     if (permits.length > 0) this.held.set(id, { lease, permits });
   }
 
-  review(): readonly Task[] {
+  review(plan: PlanControl): void {
     const { changed, workers } = this.state;
     for (let at = 0; at < changed.workers.size; at++) {
       const { id, openLeases, firstOpenLease } = changed.workers.at(at);
@@ -141,9 +139,8 @@ export class SharedGate implements Gate {
       this.held.delete(id);
       for (const permit of held.permits) this.permits.release(permit);
     }
-    const victims = this.mayPreempt ? this.deadlocked() : [];
+    if (this.mayPreempt) for (const task of this.deadlocked()) plan.preempt(task);
     this.mayPreempt = this.lacksTicket = false;
-    return victims;
   }
 
   /** Returns tasks that wait for the head of an ordered stream, and hold a permit that a head may be waiting for. */
@@ -154,30 +151,33 @@ export class SharedGate implements Gate {
       several.received >= several.allowed &&
       !!this.held.get(several.worker)?.permits.some((permit) => this.permits.isContended(permit));
     return [...emittingOrderedFeeds].flatMap((id) => {
-      const { order, emittingTasks } = feeds.get(id) as Feed;
+      const { order, emittingTasks } = feeds.get(id) as FeedView;
       return order?.inFlight.has(order.head) ? [] : [...emittingTasks].filter(isInTheWay);
     });
   }
 
   private askForTickets(): void {
-    const { totals, windows } = this.state;
+    const { totals } = this.state;
     const { concurrency, rate } = this.shared;
-    const size = windows?.waiting.size ?? 1;
-    const tasks = Math.min(windows ? totals.queued : totals.ready, rate?.limit ?? Number.POSITIVE_INFINITY);
+    const size = this.windowSize ?? 1;
+    const tasks = Math.min(this.windowSize ? totals.queued : totals.ready, rate?.limit ?? Number.POSITIVE_INFINITY);
     const wanted = Math.max(1, Math.min(totals.free, concurrency, Math.floor(tasks / size)));
     this.lacksTicket = true;
     while (this.tickets.length < wanted) this.tickets.push(this.permits.ask(POOL, size));
   }
 
-  private wake(): void {
-    // A ticket that has lost its place is behind the others.
-    this.tickets.sort((a, b) => Number(b.state === 'granted') - Number(a.state === 'granted'));
-    this.dispatcher.apply({ type: 'woken' });
+  private wake(decided: Iterable<Permit> = []): void {
+    this.dispatcher.together(() => {
+      for (const permit of decided) if (permit.claim.resource !== POOL) this.tasks.decided(permit);
+      // A ticket that has lost its place is behind the others.
+      this.tickets.sort((a, b) => Number(b.state === 'granted') - Number(a.state === 'granted'));
+      this.dispatcher.apply({ type: 'woken' });
+    });
     const isSpare = this.tickets[0]?.state === 'granted';
     if (isSpare && this.tasks.undecided.size > 0 && this.spareRounds++ < SPARE_ROUNDS) return;
     this.spareRounds = 0;
     // The plan has taken what it can use. A task that waits for the worker of its affinity would ask again at once.
-    const kept = this.state.router?.passing.size && !this.state.paused ? 1 : 0;
+    const kept = this.keys.passing.size && !this.state.paused ? 1 : 0;
     for (const ticket of this.tickets.slice(kept)) if (ticket.state === 'granted') this.permits.release(ticket);
     this.tickets = this.tickets.filter(({ state }) => state !== 'released');
   }

@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { Task } from '../../../base/contract/task.js';
-import { type DuplicateQueue, Duplicates, type SharedOutcome } from '../../../pool/extension.js';
+import type { SharedOutcome, Task } from '../../../base/contract/task.js';
+import { type DuplicateQueue, Duplicates } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure, type Failure } from '../../journal/format/failure-codec.js';
 import { joined, piecesOf } from '../protocol/byte-parts.js';
 import { decode, encode } from '../protocol/codec.js';
@@ -14,6 +14,9 @@ import { type Permit, type Permits, resourceOf } from './permits.js';
 const MAX_SHARE = 1 / 16;
 
 type Outcome = { readonly value: unknown } | { readonly failure: Failure };
+
+/** Puts a parked leader back into its queue, and tells the plan the outcome of a task. */
+type Share = (leader: Task | undefined, task: Task, outcome: SharedOutcome) => void;
 
 interface Interest {
   readonly permit: Permit;
@@ -27,15 +30,14 @@ interface Interest {
  */
 export class SharedIds extends Duplicates {
   private readonly permits: Permits;
-  private readonly whileQueued: (leader: Task | undefined, work: () => void) => void;
+  private readonly share: Share;
   /** By resource, which is also the id of the flight. */
   private readonly interests = new Map<string, Interest>();
 
-  /** @param whileQueued - puts a parked task back into its queue, does the work, and lets the plan go on */
-  constructor(permits: Permits, whileQueued: (leader: Task | undefined, work: () => void) => void) {
+  constructor(permits: Permits, share: Share) {
     super();
     this.permits = permits;
-    this.whileQueued = whileQueued;
+    this.share = share;
   }
 
   /** Undefined if the task has no id. */
@@ -103,11 +105,9 @@ export class SharedIds extends Duplicates {
     const flight = this.byId.get(resource);
     const [task] = flight?.members.keys() ?? [];
     if (!task) return;
-    this.whileQueued(flight?.leader, () => {
-      if ('value' in outcome) return this.settle(task, { worker: 0, value: outcome.value });
-      const history = [...decodeFailure({ ...outcome.failure, task: task.value })];
-      this.settle(task, { failed: { ...task, attempts: outcome.failure.attempts, history } });
-    });
+    if ('value' in outcome) return this.share(flight?.leader, task, { worker: 0, value: outcome.value });
+    const history = decodeFailure({ ...outcome.failure, task: task.value });
+    this.share(flight?.leader, task, { failed: { ...task, attempts: outcome.failure.attempts, history } });
   }
 
   private publish(resource: string, outcome: SharedOutcome): void {

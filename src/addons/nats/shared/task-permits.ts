@@ -1,5 +1,5 @@
-import type { Task } from '../../../base/contract/task.js';
-import { type Dispatcher, type Feed, markFeedChanged, NO_KEY, retryDue } from '../../../pool/extension.js';
+import type { SharedOutcome, Task } from '../../../base/contract/task.js';
+import { type Dispatcher, NO_KEY } from '../../../pool/extension.js';
 import { type Permit, type Permits, resourceOf } from './permits.js';
 import { SharedIds } from './shared-ids.js';
 
@@ -30,24 +30,24 @@ export class TaskPermits {
     this.permits = permits;
     this.dispatcher = dispatcher;
     this.hasKeys = hasKeys;
-    const whileQueued = (leader: Task | undefined, work: () => void): void => {
-      if (leader) this.cancel(leader);
-      work();
-      dispatcher.apply({ type: 'woken' });
-    };
-    this.ids = hasIds ? new SharedIds(permits, whileQueued) : undefined;
+    const share = (leader: Task | undefined, task: Task, outcome: SharedOutcome): void =>
+      dispatcher.together(() => {
+        if (leader) this.cancel(leader);
+        dispatcher.apply({ type: 'outcome-shared', task, outcome });
+      });
+    this.ids = hasIds ? new SharedIds(permits, share) : undefined;
   }
 
   /** Whether the next tasks of a feed may need any. */
-  concern(feed: Feed, head: Task): boolean {
-    return (this.hasKeys && (head.key !== NO_KEY || !!feed.routed)) || (!!this.ids?.size && !!feed.routed);
+  concern(head: Task, isRouted: boolean): boolean {
+    return (this.hasKeys && (head.key !== NO_KEY || isRouted)) || (!!this.ids?.size && isRouted);
   }
 
   areMissing(task: Task): boolean {
     return this.missingId(task) !== undefined || (this.hasKeys && isPortable(task.key) && !isHeld(this.keys.get(task)));
   }
 
-  park(feed: Feed, task: Task): void {
+  park(task: Task): void {
     const id = this.missingId(task);
     // Nobody waits for an id with a key in hand, so there is no deadlock.
     if (id !== undefined) this.releaseKey(task);
@@ -55,10 +55,6 @@ export class TaskPermits {
     if (permit.state === 'asked') this.undecided.add(permit);
     this.parked.set(permit, task);
     this.awaited.set(task, permit);
-    feed.delayed ??= new Map();
-    feed.delayed.set(task, 'parked');
-    feed.waitingRetry.add(task);
-    markFeedChanged(this.dispatcher.state, feed);
     // No entry will decide it, but the slot that it did not take must be offered again.
     if (permit.state !== 'asked') this.dispatcher.apply({ type: 'woken' });
   }
@@ -123,6 +119,6 @@ export class TaskPermits {
     this.awaited.delete(task);
     this.parked.delete(permit);
     this.undecided.delete(permit);
-    retryDue(this.dispatcher.state, task);
+    this.dispatcher.apply({ type: 'retries-due', tasks: [task] });
   }
 }

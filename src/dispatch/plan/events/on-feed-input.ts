@@ -1,12 +1,10 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { FeedId, KeyAndPriority, Marks, Task } from '../../../base/contract/task.js';
+import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
 import { NO_KEY } from '../../queue/key-and-priority.js';
-import { newRouter } from '../../queue/routing/router.js';
-import { RoutingQueue } from '../../queue/routing/routing-queue.js';
-import { WindowQueue } from '../../queue/windows/window-queue.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
@@ -25,16 +23,14 @@ import { rankCalls } from '../rules/call-priority.js';
  */
 export function openFeed(state: PlanState, config: FeedConfig): void {
   const lane = openLane(state, config.label);
-  const feed = newFeed(config, state.turns - 0.5, (lane ?? state).windows, lane);
+  let { queue } = config;
+  const { policies, control } = state;
+  if (control) for (const policy of policies) queue = policy.queue?.(queue, config, control) ?? queue;
+  const feed = newFeed(config, state.turns - 0.5, queue, lane);
   if (state.rankedCalls) rankCalls(state, feed);
   widen(state, feed, state.addedSlots);
   seedEstimate(state, feed);
   state.feeds.set(feed.id, feed);
-  if (feed.routed) {
-    state.router ??= newRouter(state.now);
-    feed.routed.router = state.router;
-    feed.routed.solver = feed.solver;
-  }
   markFeedChanged(state, feed);
 }
 
@@ -58,12 +54,12 @@ function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
  * Creates a feed. Every property is listed by name, because objects made with a spread can differ in shape, and a new
  * shape discards the code that was compiled for the old one.
  */
-function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows'], lane: Lane | undefined): Feed {
-  const { id, queue, maxUnsettled, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
+function newFeed(config: FeedConfig, turn: number, queue: TaskQueue, lane: Lane | undefined): Feed {
+  const { id, maxUnsettled, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
   return {
     id,
     solver: config.solver,
-    queue: windows ? new WindowQueue(queue, windows.waiting) : queue,
+    queue,
     maxUnsettled,
     resultCapacity,
     resultBytes: config.resultBytes,
@@ -73,7 +69,6 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     rerun,
     hasTimeouts,
     movingTasks: undefined,
-    routed: queue instanceof RoutingQueue ? queue : undefined,
     byteLimit: config.byteLimit,
     growsWithSlots: config.growsWithSlots,
     adopt: config.adopt,

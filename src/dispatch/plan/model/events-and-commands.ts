@@ -1,10 +1,10 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Restored } from '../../../base/contract/source.js';
-import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { FeedId, KeyAndPriority, LeaseId, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { PartsRun } from '../../../base/wire/worker-frames.js';
 import type { Loss } from '../../../crew/link/link.js';
-import type { FeedConfig, FeedCounters } from './plan-state.js';
+import type { FeedConfig, FeedCounters } from './feed.js';
 
 /** A failed attempt, with the decision of the feed's retry rule. */
 export interface FailedAnswer {
@@ -78,6 +78,10 @@ export type PlanEvent =
       readonly reason: unknown;
       readonly at: number;
     }
+  /** The caller of a task has left, but the task goes on for its duplicates. */
+  | { readonly type: 'leader-spared'; readonly task: Task; readonly reason: unknown }
+  /** Another controller has the outcome of a task that waits here, and so of its duplicates. */
+  | { readonly type: 'outcome-shared'; readonly task: Task; readonly outcome: SharedOutcome }
   /** Finish only tasks that have started. Everything that waits is cancelled, now and later. */
   | { readonly type: 'given-up'; readonly reason: unknown }
   /** After `paused`, nothing is handed out until `resumed`. */

@@ -1,5 +1,4 @@
 import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
-import { newWindowState, type WindowState } from './window-state.js';
 import type { WorkerLedger } from './worker-ledger.js';
 
 /**
@@ -14,8 +13,6 @@ export interface Lane {
   readonly accountRanking: IndexedPriorityQueue;
   /** Worker time charged to all new feeds together, in ms. */
   newFeedsChargedMs: number;
-  /** Undefined unless the workers have a batch solver. All lanes share `leased`. */
-  readonly windows: WindowState | undefined;
 }
 
 interface WithLanes extends Lane {
@@ -23,14 +20,13 @@ interface WithLanes extends Lane {
 }
 
 /** Returns the lane of a label, which its first feed creates. Undefined if any worker will do. */
-export function openLane({ lanes, windows }: WithLanes, label: string | undefined): Lane | undefined {
+export function openLane({ lanes }: WithLanes, label: string | undefined): Lane | undefined {
   if (!lanes || label === undefined) return undefined;
   const lane = lanes.get(label) ?? {
     label,
     feedRanking: new IndexedPriorityQueue(),
     accountRanking: new IndexedPriorityQueue(),
     newFeedsChargedMs: 0,
-    windows: windows && { ...newWindowState(windows.waiting), leased: windows.leased },
   };
   lanes.set(label, lane);
   return lane;
@@ -41,7 +37,7 @@ export const usesLabels = ({ lanes }: WithLanes): boolean => lanes !== undefined
 
 export const allLanes = (state: WithLanes): Lane[] => [...(state.lanes?.values() ?? [state])];
 
-export const serves = ({ labels }: Pick<WorkerLedger, 'labels'>, lane: Lane | undefined): boolean =>
+export const serves = ({ labels }: Pick<WorkerLedger, 'labels'>, lane: Pick<Lane, 'label'> | undefined): boolean =>
   lane?.label === undefined || labels?.includes(lane.label) === true;
 
 /** Returns the lane whose turn it is at a worker. The rankings must be up to date. */

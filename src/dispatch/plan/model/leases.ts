@@ -2,6 +2,7 @@ import type { FeedId, LeaseId, Task } from '../../../base/contract/task.js';
 import { type RunningLease, tagOf } from '../../../base/wire/shared-lease-state.js';
 import type { OwnTask } from './own-task.js';
 import { ABANDONED, type Abandonment, type WorkerLedger } from './plan-state.js';
+import type { WorkerView } from './view.js';
 
 /** Assigns tasks to a worker and returns the first of their consecutive leases. */
 export function assignLeases(worker: WorkerLedger, tasks: readonly Task[]): LeaseId {
@@ -109,13 +110,13 @@ export function leasesOfFeed({ openLeases, firstOpenLease }: WorkerLedger, feed:
 }
 
 /** Returns the task of a lease if the lease is still open. */
-export function taskOf(worker: WorkerLedger | undefined, lease: LeaseId): Task | undefined {
+export function taskOf(worker: WorkerView | undefined, lease: LeaseId): Task | undefined {
   const entry = worker?.openLeases[lease - worker.firstOpenLease];
   return entry === ABANDONED ? undefined : entry;
 }
 
 /** Returns the open leases that the tags in a lease block refer to. */
-export function leasesByTag(worker: WorkerLedger | undefined, running: readonly RunningLease[]): LeaseId[] {
+export function leasesByTag(worker: WorkerView | undefined, running: readonly RunningLease[]): LeaseId[] {
   if (!worker) return [];
   const tags = running.map(({ tag }) => tag);
   return worker.openLeases.map((_, at) => worker.firstOpenLease + at).filter((lease) => tags.includes(tagOf(lease)));

@@ -49,7 +49,7 @@ export function confirmSent(rateLimiter: RateLimiter, now: number): void {
 }
 
 /** Returns how many more tasks may be handed out now. */
-export const remainingByRate = (rateLimiter: RateLimiter | undefined): number =>
+export const remainingByRate = (rateLimiter: Pick<RateLimiter, 'limit' | 'count'> | undefined): number =>
   rateLimiter ? rateLimiter.limit - rateLimiter.count : Number.POSITIVE_INFINITY;
 
 /** Returns when the next task may be handed out after the limit was reached. */

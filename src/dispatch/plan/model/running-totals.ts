@@ -1,6 +1,6 @@
 import { type Feed, type PlanState, unsettled, type WorkerLedger } from './plan-state.js';
 import { remainingByRate } from './rate-limiter.js';
-import { wantedSlots } from './window-state.js';
+import type { View } from './view.js';
 
 /** Updates the totals for the feeds and workers that have changed. */
 export function updateTotals(state: PlanState): void {
@@ -68,21 +68,21 @@ export const hasFreeSlot = ({ workersByLoad, concurrency }: PlanState): boolean 
   workersByLoad.first !== undefined && workersByLoad.first.load < concurrency;
 
 /** True if any worker still holds an abandoned lease. */
-export const hasAbandoned = ({ totals }: PlanState): boolean => totals.abandoned > 0;
+export const hasAbandoned = ({ totals }: View<Pick<PlanState, 'totals'>>): boolean => totals.abandoned > 0;
 
 /** True if any worker holds a lease that is not answered. */
-export const hasLeases = ({ totals }: PlanState): boolean => totals.unanswered > 0;
+export const hasLeases = ({ totals }: View<Pick<PlanState, 'totals'>>): boolean => totals.unanswered > 0;
 
 /** True if nothing is queued, in flight or waiting for a retry, and no source can deliver more. */
-export const isQuiet = ({ totals }: PlanState): boolean => totals.unsettled === 0;
+export const isQuiet = ({ totals }: View<Pick<PlanState, 'totals'>>): boolean => totals.unsettled === 0;
 
 /**
  * Returns how many workers the current tasks could use. Queued tasks do not count while a pause or the rate limit holds
  * them back.
  */
-export function wantedWorkers({ totals, paused, rateLimiter, concurrency, windows }: PlanState): number {
-  if (windows)
-    return Math.ceil(wantedSlots(windows, totals.ready, paused ? 0 : remainingByRate(rateLimiter)) / concurrency);
+export function wantedWorkers({ totals, paused, rateLimiter, concurrency, assigner }: PlanState): number {
+  if (assigner)
+    return Math.ceil(assigner.wantedSlots(totals.ready, paused ? 0 : remainingByRate(rateLimiter)) / concurrency);
   const ready = paused ? 0 : Math.min(totals.ready, remainingByRate(rateLimiter));
   return Math.ceil((ready + totals.inFlight + totals.abandoned) / concurrency);
 }

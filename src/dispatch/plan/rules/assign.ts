@@ -1,6 +1,6 @@
 import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
-import { markWorkerChanged } from '../model/change-tracking.js';
+import { markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { allLanes, nextLane, serves, usesLabels } from '../model/lanes.js';
 import { assignLeases, extendBusyEstimate, recordLeases } from '../model/leases.js';
@@ -16,13 +16,13 @@ import { recordAssigned, remainingByRate } from '../model/rate-limiter.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued, updateWorkerTotals } from '../model/running-totals.js';
 import { solverLedger } from '../model/solver-ledger.js';
+import { allowance, parks, reportLeased } from '../policies/ask-policies.js';
 import { batchFor, hasPrefetchRoom } from './batch-size.js';
 import { mostUrgent } from './call-priority.js';
 import { coalesceSmallBatches } from './coalesce-small-batches.js';
 import { chargeEstimate, nextFeed, removeFromRanking, updateRanking } from './fairness.js';
-import { hasReadyFeed, hasReadyTask, nextReadyTask } from './ready-tasks.js';
+import { hasReadyFeed, hasReadyTask, nextReadyTask, workersBelow } from './ready-tasks.js';
 import { grantResultCredit } from './result-credit.js';
-import { markFeeds, takeByAffinity, wasInterrupted } from './routing.js';
 
 /**
  * Hands out queued tasks: first to idle workers, then to workers with a free slot. So no task waits behind another
@@ -59,21 +59,25 @@ function fillSlots(state: PlanState, commands: Command[]): boolean {
  * first. Stops when nothing more can be handed out.
  */
 function assignByLoad(state: PlanState, minLoad: number, loadLimit: number, commands: Command[]): void {
-  do offerRound(state, minLoad, loadLimit, commands);
-  while (wasInterrupted(state));
+  while (offerRound(state, minLoad, loadLimit, commands) === 'again');
 }
 
-function offerRound(state: PlanState, minLoad: number, loadLimit: number, commands: Command[]): void {
+/** How a round of the workers goes on: with the next one, not at all, or from the start, because a queue has had its choice. */
+type Round = 'next' | 'stop' | 'again';
+
+function offerRound(state: PlanState, minLoad: number, loadLimit: number, commands: Command[]): Round {
   const { workersByLoad } = state;
   const before = commands.length;
   const end = workersByLoad.below(loadLimit);
+  let round: Round = 'stop';
   for (let at = workersByLoad.below(minLoad); at < end; at++) {
     const worker = state.workers.get(workersByLoad.at(at) as WorkerId);
-    if (!worker || assignBatch(state, worker, commands)) continue;
+    round = worker ? assignBatch(state, worker, commands) : 'next';
     // The next worker may have other labels.
-    if (!usesLabels(state) || state.router?.hasInterrupted) break;
+    if (round === 'again' || (round === 'stop' && !usesLabels(state))) break;
   }
   if (commands.length > before) updateWorkerTotals(state);
+  return round;
 }
 
 /** Requests tasks from the sources of changed feeds that have room, and reports feeds that are over. */
@@ -116,34 +120,41 @@ function closeFeed(state: PlanState, feed: Feed): void {
 }
 
 /**
- * Offers one batch to a worker. Returns false if no worker can be given anything now. If the feed whose turn it is
+ * Offers one batch to a worker. Returns `stop` if no worker can be given anything now. If the feed whose turn it is
  * cannot send tasks ahead, no other feed may do so either: its next task needs an idle worker.
  */
-function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]): boolean {
+function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]): Round {
   const allowed = remainingByRate(state.rateLimiter);
   const feed = allowed > 0 ? feedFor(state, worker) : undefined;
   const head = feed && nextReadyTask(feed, resultRoom(feed));
-  if (!feed || !head) return false;
+  if (!feed || !head) return 'stop';
   const inOrder = activeOrder(feed) !== undefined;
   // Room is reserved for the head of an ordered feed.
   const room = inOrder ? (isHead(feed, head) ? 1 : resultRoomBehindHead(feed)) : resultRoom(feed);
   const { suspect } = head;
   // A suspect needs an idle worker, and all workers that follow are at least as busy.
-  if (suspect && worker.unanswered > 0) return false;
+  if (suspect && worker.unanswered > 0) return 'stop';
   // What is moved cannot be taken back, and is lost with its worker, so it must not wait there.
-  if (head.moved && worker.unanswered >= state.concurrency) return false;
-  const admitted = state.gate?.allowance(worker, feed, head) ?? allowed;
-  if (admitted === 0) return false;
-  if (feed.routed?.hasAffinity) {
-    const taken = takeByAffinity(state, feed, head, room);
-    if (taken) lease(state, feed, taken[1], [taken[0]], commands);
-    return false;
-  }
+  if (head.moved && worker.unanswered >= state.concurrency) return 'stop';
+  const admitted = state.control ? allowance(state, worker, feed, head) : allowed;
+  if (admitted === 0) return 'stop';
+  if (feed.queue.choosesWorker) return assignChosen(state, feed, head, room, commands);
   const limit = Math.min(feed.movingTasks ? 1 : allowed, feed.isMultiResult ? room : allowed);
   const count = suspect ? 1 : Math.min(limit, admitted, batchFor(state, feed, worker), worker.remainingTasks);
-  if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered);
+  if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered) ? 'next' : 'stop';
   lease(state, feed, worker, feed.queue.take(count, room), commands);
-  return true;
+  return 'next';
+}
+
+/** Lets the queue of a feed choose a task and a free worker. If it passes, other feeds get the workers. */
+function assignChosen(state: PlanState, feed: Feed, { suspect }: Task, room: number, commands: Command[]): Round {
+  const free = workersBelow(state, feed.lane, suspect ? 1 : state.concurrency);
+  if (free.length === 0) return 'stop';
+  // If ordered tasks give several results, those that overtake the head keep their workers until it has run.
+  const taken = feed.queue.takeFor?.(free, room, activeOrder(feed) !== undefined);
+  if (taken) lease(state, feed, state.workers.get(taken[1]) as WorkerLedger, [taken[0]], commands);
+  else markFeedChanged(state, feed);
+  return 'again';
 }
 
 /** Returns the feed whose turn it is, of those whose tasks the worker may get. */
@@ -156,8 +167,7 @@ function feedFor(state: PlanState, worker: WorkerLedger): Feed | undefined {
 /** Hands tasks that were taken from the queue to a worker. */
 function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readonly Task[], commands: Command[]): void {
   markWorkerChanged(state, worker);
-  if (feed.routed) markFeeds(state, feed.routed.router.touched);
-  if (state.gate?.parks(tasks[0] as Task)) return state.gate.park?.(feed, tasks[0] as Task);
+  if (parks(state, tasks[0] as Task)) return park(state, feed, tasks[0] as Task);
   forgetMoving(feed, tasks[0] as Task);
   worker.runsSuspect = (tasks[0] as Task).suspect;
   chargeEstimate(state, feed, tasks.length);
@@ -165,12 +175,21 @@ function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readon
   if (state.rateLimiter) recordAssigned(state.rateLimiter, tasks.length, state.now);
   const wasFree = worker.unanswered < state.concurrency;
   const first = assignLeases(worker, tasks);
-  state.gate?.leased?.(worker, first, tasks);
+  reportLeased(state, worker, first, tasks);
   if (wasFree && worker.unanswered >= state.concurrency) state.totals.free--;
   if (feed.families.size > 0) recordLeases(worker, first, tasks);
   extendBusyEstimate(worker, tasks.length, (feed.serviceMs ?? 0) / state.concurrency, state.now);
   const credit = grantResultCredit(feed, worker, first, tasks);
   commands.push({ type: 'lease', worker: worker.id, feed: feed.id, first, tasks, credit });
+}
+
+/** Sets a task aside until `retries-due`, so that the tasks behind it can go. */
+function park(state: PlanState, feed: Feed, task: Task): void {
+  feed.delayed ??= new Map();
+  feed.delayed.set(task, 'parked');
+  feed.waitingRetry.add(task);
+  markFeedChanged(state, feed);
+  for (const policy of state.policies) policy.parked?.(task);
 }
 
 /** Records that a worker was given tasks of the feed. Workers that are gone are removed from time to time. */

@@ -51,8 +51,7 @@ export function hasPrefetchRoom(state: PlanState, feed: Feed, unanswered: number
 
 /** Whether a feed has so much room for results that no task waits for more. Results that are taken then need no new plan. */
 export const hasAmpleRoom = (state: PlanState, feed: Feed): boolean =>
-  !state.windows &&
-  !feed.routed &&
+  !feed.queue.followsRoom &&
   !feed.isMultiResult &&
   !feed.order &&
   resultRoom(feed) >= Math.max(feed.resultCapacity / 2, 2 * fullBatch(state, feed));
@@ -80,7 +79,7 @@ const batchOf = (state: PlanState, feed: Feed): number =>
  * that cannot be taken back, or only when the worker's solver yields its thread, must not wait behind long tasks.
  */
 function canPrefetch(state: PlanState, feed: Feed): boolean {
-  if (state.rateLimiter || feed.routed?.startsAtOnce || (feed.hasTimeouts && !state.canSeeRunning)) return false;
+  if (state.rateLimiter || feed.queue.startsAtOnce || (feed.hasTimeouts && !state.canSeeRunning)) return false;
   return fullBatch(state, feed) > state.concurrency || isShort(state, feed);
 }
 

@@ -1,6 +1,6 @@
+import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import { FifoQueue } from '../../queue/fifo-queue.js';
 import { goesBefore, PriorityQueue } from '../../queue/priority-queue.js';
-import { WindowQueue } from '../../queue/windows/window-queue.js';
 import { markForRanking } from '../model/change-tracking.js';
 import type { Feed, PlanState } from '../model/plan-state.js';
 
@@ -8,9 +8,9 @@ import type { Feed, PlanState } from '../model/plan-state.js';
 export function rankCalls(state: PlanState, feed: Feed): void {
   if (feed.maxUnsettled > 0) return;
   state.rankedCalls = [...(state.rankedCalls ?? []), feed];
-  const { queue } = feed;
-  const outer = queue instanceof WindowQueue ? queue : undefined;
-  const plain = outer?.inner ?? queue;
+  let outer: TaskQueue | undefined;
+  let plain = feed.queue;
+  while (plain.inner) [outer, plain] = [plain, plain.inner];
   if (!(plain instanceof FifoQueue)) return;
   const ranked = new PriorityQueue();
   const { returned } = plain;

@@ -1,8 +1,5 @@
 import { IdMap } from '../../../base/collections/id-map.js';
-import type { Task, WorkerId } from '../../../base/contract/task.js';
-
-/** The outcome of a leader: its result, or the task itself with its failed attempts. */
-export type SharedOutcome = { readonly worker: WorkerId; readonly value: unknown } | { readonly failed: Task };
+import type { SharedOutcome, Task } from '../../../base/contract/task.js';
 
 /** The queue of a task with an id. Both methods ignore a task that no longer waits there. */
 export interface DuplicateQueue {
@@ -55,15 +52,19 @@ export class Duplicates {
     if (flight && !flight.leader) setLeader(flight, task);
   }
 
+  /** Whether the task is a leader for which others wait. */
+  isAwaited(task: Task): boolean {
+    const flight = this.byTask.get(task.id);
+    return flight?.leader === task && flight.members.size > 1;
+  }
+
   /**
    * Lets a leader go on after its caller has left, if others wait for it. If the next one began anew, callers with
    * deadlines would each run out of time in turn.
    */
-  spare(task: Task, reason: unknown): boolean {
+  spare(task: Task, reason: unknown): void {
     const flight = this.byTask.get(task.id);
-    if (flight?.leader !== task || flight.members.size === 1) return false;
-    flight.spared = { task, reason };
-    return true;
+    if (flight?.leader === task) flight.spared = { task, reason };
   }
 
   /** Passes the outcome of a task on to its duplicates, and forgets the id. Its children come after it, so they are no duplicates. */

@@ -1,10 +1,11 @@
 import { IdMap } from '../../../base/collections/id-map.js';
-import type { Marks, Task, WorkerId } from '../../../base/contract/task.js';
-import type { Routing, TaskQueue } from '../../../base/contract/task-queue.js';
+import type { Marks, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
+import type { FreeWorker, Routing, TaskQueue } from '../../../base/contract/task-queue.js';
+import type { PlanControl } from '../../plan/policies/policy.js';
 import { ResultSlots } from '../ordered-result-slots.js';
 import { LEVEL_MS } from '../priority-queue.js';
 import { AffinityIndex } from './affinity-index.js';
-import type { DuplicateQueue, SharedOutcome } from './duplicates.js';
+import type { DuplicateQueue } from './duplicates.js';
 import { byArrival, byRank, type Entry, entryHeap } from './entry.js';
 import { KeyLimits, type Offers } from './key-limits.js';
 import type { Router } from './router.js';
@@ -16,9 +17,10 @@ import type { Router } from './router.js';
 export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
   size = 0;
   returned = 0;
-  /** Set when the feed is opened. */
-  router!: Router;
-  solver: string | undefined;
+  readonly followsRoom = true;
+  private readonly solver: string | undefined;
+  private readonly router: Router;
+  private readonly plan: PlanControl;
   private readonly entries = new IdMap<Entry>();
   private readonly limits: KeyLimits;
   private readonly offered = entryHeap(byRank);
@@ -33,7 +35,10 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
   private passesUntil: number | undefined;
   private turns = 0;
 
-  constructor(routing: Routing, ordered: boolean) {
+  constructor(routing: Routing, ordered: boolean, solver: string | undefined, router: Router, plan: PlanControl) {
+    this.solver = solver;
+    this.router = router;
+    this.plan = plan;
     this.routing = routing;
     this.limits = new KeyLimits(routing, this);
     this.places = ordered ? new ResultSlots() : undefined;
@@ -43,13 +48,13 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
     return this.passesUntil === undefined ? this.limits.ready : 0;
   }
 
-  get hasAffinity(): boolean {
+  get choosesWorker(): boolean {
     return this.index !== undefined;
   }
 
   /** Tasks may not wait in a worker: a rate counts from when they are handed out, and patience is kept here. */
   get startsAtOnce(): boolean {
-    return this.hasAffinity || this.routing.rate !== undefined;
+    return this.choosesWorker || this.routing.rate !== undefined;
   }
 
   /** When `advance` may let a waiting task go; `Infinity` if none waits for a time. */
@@ -115,14 +120,13 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
     return taken;
   }
 
-  /**
-   * Takes one task for one of the free workers, by affinity. If all tasks wait for busy workers, it returns undefined and
-   * has nothing ready until `advance`. Call it only if `peek(fresh)` finds a task.
-   *
-   * @param free - the best worker for a new key first
-   * @param inTurn - no task may overtake the one that `peek` finds
-   */
-  takeFor(free: readonly WorkerId[], fresh: number, inTurn: boolean): readonly [Task, WorkerId] | undefined {
+  /** Chooses by affinity. If all tasks wait for busy workers, nothing is ready until `advance`. */
+  takeFor(workers: readonly FreeWorker[], fresh: number, inTurn: boolean): readonly [Task, WorkerId] | undefined {
+    const { history, passing } = this.router;
+    // The best worker for a new key comes first: the least loaded, then the least recently used.
+    const free = [...workers]
+      .sort((a, b) => a.unanswered - b.unanswered || history.turnOf(a.id) - history.turnOf(b.id))
+      .map(({ id }) => id);
     const index = this.index as AffinityIndex;
     const next = this.next(fresh) as Entry;
     const fits = (entry: Entry): boolean => !entry.task.suspect && this.cost(entry) <= fresh;
@@ -132,10 +136,12 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
       : index.place(next, free);
     if (typeof choice === 'number') {
       this.passesUntil = choice;
+      passing.add(next.task.feed);
       return undefined;
     }
     const [entry, worker] = choice;
-    this.router.history.record(worker, entry.affinity);
+    history.record(worker, entry.affinity);
+    if (workers.find(({ id }) => id === worker)?.remainingTasks === 1) history.forget(worker);
     return [this.start(entry), worker];
   }
 
@@ -180,7 +186,7 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
     // To be fair, a task counts as arrived when its key is ready for it: behind the first tasks of all other keys.
     const goesLast = this.routing.fair && !holdsKey;
     if (goesLast) entry.turn = this.turns++;
-    if (!this.places) entry.rank = task.priority * LEVEL_MS - (goesLast ? this.router.moment.at : task.queuedAt);
+    if (!this.places) entry.rank = task.priority * LEVEL_MS - (goesLast ? this.plan.state.now : task.queuedAt);
     if (entry.isReturned) return this.offeredAgain.push(entry);
     this.offered.push(entry);
     this.index?.add(entry);
@@ -214,7 +220,7 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
   private touch(task: Task): Entry | undefined {
     const entry = this.entries.get(task.id);
     if (!entry || entry.state === 'out') return undefined;
-    this.router.touched.add(task.feed);
+    this.plan.touch(task.feed);
     this.router.passing.delete(task.feed);
     this.passesUntil = undefined;
     return entry;
@@ -240,7 +246,8 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
 
   private start(entry: Entry): Task {
     this.takePlace(entry);
-    this.limits.start(entry, this.router.parks?.(entry.task) ? undefined : this.router.moment);
+    // A task that is parked makes no attempt, so it does not count against a rate.
+    this.limits.start(entry, this.plan.parks(entry.task) ? undefined : this.router.moment);
     this.router.duplicates.lead(entry.task);
     return entry.task;
   }

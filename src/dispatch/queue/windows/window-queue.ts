@@ -8,6 +8,7 @@ import type { WaitingWindows, Window } from './waiting-windows.js';
  */
 export class WindowQueue implements TaskQueue {
   inner: TaskQueue;
+  readonly followsRoom = true;
   /** The staged tasks with their windows, the earliest first. */
   readonly staged: Map<Task, Window> = new Map();
   /** The group of each task that has one, until the task is settled. */

@@ -1,0 +1,119 @@
+import { IdMap } from '../../../base/collections/id-map.js';
+import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
+import type { FeedId, Task } from '../../../base/contract/task.js';
+import type { TaskQueue } from '../../../base/contract/task-queue.js';
+import type { PlanEvent } from '../../plan/model/events-and-commands.js';
+import type { FeedConfig } from '../../plan/model/feed.js';
+import type { FeedView } from '../../plan/model/view.js';
+import type { PlanControl, Policy } from '../../plan/policies/policy.js';
+import { AffinityHistory } from './affinity-history.js';
+import { Duplicates } from './duplicates.js';
+import type { Moment } from './key-limits.js';
+import type { Router } from './router.js';
+import { RoutingQueue } from './routing-queue.js';
+
+/** The policy behind the options `perKey`, `affinity` and `id`. Each feed that has one gets a routing queue. */
+export class KeyPolicy implements Policy, Router {
+  moment: Moment = { at: 0 };
+  readonly history: AffinityHistory = new AffinityHistory();
+  readonly duplicates: Duplicates;
+  readonly passing: Set<FeedId> = new Set();
+  readonly queues: IdMap<RoutingQueue> = new IdMap();
+  /** Feeds by the time at which a rate or their patience lets a task go. */
+  readonly timers: IndexedPriorityQueue = new IndexedPriorityQueue();
+
+  constructor(duplicates: Duplicates = new Duplicates()) {
+    this.duplicates = duplicates;
+  }
+
+  queue(queue: TaskQueue, { id, solver, queueKind }: FeedConfig, plan: PlanControl): TaskQueue {
+    if (!queueKind?.routing) return queue;
+    const own = new RoutingQueue(queueKind.routing, queueKind.ordered, solver, this, plan);
+    this.queues.set(id, own);
+    return own;
+  }
+
+  handle(event: PlanEvent): boolean {
+    if (event.type === 'leader-spared') this.duplicates.spare(event.task, event.reason);
+    else if (event.type === 'outcome-shared') this.duplicates.settle(event.task, event.outcome);
+    else return false;
+    return true;
+  }
+
+  /** Brings the queues up to date. */
+  advance(plan: PlanControl): void {
+    const { now, changed, workers } = plan.state;
+    const { timers, passing } = this;
+    this.moment = { at: now };
+    for (let at = 0; at < changed.workers.size; at++) {
+      const { id, accepting } = changed.workers.at(at);
+      if (!accepting || !workers.has(id)) this.history.forget(id);
+    }
+    while (timers.least !== undefined && timers.least <= now) {
+      plan.touch(timers.first as FeedId);
+      timers.forget(timers.first as FeedId);
+    }
+    if (this.duplicates.size > 0) this.shareOutcomes(plan);
+    if (passing.size > 0) {
+      for (const feed of passing) plan.touch(feed);
+      passing.clear();
+    }
+    for (let at = 0; at < changed.feeds.size; at++) {
+      const feed = changed.feeds.at(at);
+      const queue = this.queues.get(feed.id);
+      if (!queue) continue;
+      queue.advance();
+      while (settleDuplicate(plan, feed, queue));
+    }
+  }
+
+  /** Returns when a rate or the end of its patience may let a task go. */
+  finish({ state: { changed, feeds } }: PlanControl): number | undefined {
+    const { timers, queues } = this;
+    for (let at = 0; at < changed.feeds.size; at++) {
+      const { id } = changed.feeds.at(at);
+      if (!feeds.get(id)) queues.delete(id);
+      const wakeAt = queues.get(id)?.wakeAt ?? Number.POSITIVE_INFINITY;
+      if (Number.isFinite(wakeAt)) timers.set(id, wakeAt);
+      else timers.forget(id);
+    }
+    return timers.least;
+  }
+
+  sent(at: number): void {
+    this.moment.at = at;
+  }
+
+  spares(task: Task): boolean {
+    return this.duplicates.isAwaited(task);
+  }
+
+  /** Every outcome is a command, so the handlers of events need not know of duplicates. */
+  private shareOutcomes(plan: PlanControl): void {
+    const { duplicates } = this;
+    const children = new Map<Task, Set<Task>>();
+    for (const command of plan.commands) {
+      if (!('feed' in command && this.queues.has(command.feed))) continue;
+      if (command.type === 'fail') duplicates.settle(command.task, { failed: command.task });
+      else if (command.type === 'cancel') for (const task of command.tasks) this.leave(plan, task);
+      else if (command.type === 'enqueued') children.set(command.parent, new Set(command.tasks));
+      else if (command.type === 'deliver') {
+        const { worker, tasks, values } = command;
+        for (const [i, task] of tasks.entries())
+          duplicates.settle(task, { worker, value: values[i] }, children.get(task));
+      }
+    }
+  }
+
+  private leave(plan: PlanControl, task: Task): void {
+    const leader = this.duplicates.cancel(task);
+    if (leader) plan.cancel(leader.task, leader.reason);
+  }
+}
+
+/** Gives one duplicate the outcome of its leader. Returns false if there is none, or no room for it. */
+function settleDuplicate(plan: PlanControl, feed: FeedView, queue: RoutingQueue): boolean {
+  const answered = queue.takeAnswered(plan.resultRoom(feed));
+  if (answered) plan.settle(...answered);
+  return answered !== undefined;
+}
