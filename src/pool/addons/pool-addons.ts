@@ -31,7 +31,7 @@ export class PoolAddons {
 
   /** Returns the queue of a feed that is about to open. */
   queueOf(queueKind: QueueKind): FeedQueue {
-    if (queueKind.routing && !this.hasKeys) this.useKeys(new KeyPolicy());
+    if ((queueKind.keyed || queueKind.routing) && !this.hasKeys) this.useKeys(new KeyPolicy());
     return { queue: makeQueue(queueKind), queueKind };
   }
 

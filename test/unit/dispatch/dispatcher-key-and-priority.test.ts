@@ -4,6 +4,7 @@ import type { KeyAndPriority } from '../../../src/base/contract/task.js';
 import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
+import { KeyPolicy } from '../../../src/dispatch/queue/routing/key-policy.js';
 
 const BROKEN = new Error('the key broke');
 
@@ -28,10 +29,13 @@ function setUp() {
     setWantedWorkers: () => undefined,
     changed: () => undefined,
   });
+  const queueKind = { ranked: true, keyed: true, ordered: false };
+  dispatcher.record({ type: 'policy-added', policy: new KeyPolicy() });
   dispatcher.open(
     {
       id: 1,
-      queue: makeQueue({ ranked: true, keyed: true, ordered: false }),
+      queue: makeQueue(queueKind),
+      queueKind,
       maxUnsettled: 100,
       resultCapacity: 100,
       maxAttempts: 3,

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/base/contract/task.js';
+import type { QueueKind } from '../../../src/base/contract/task-queue.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
-import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { checkPlan } from '../../support/model/invariants.js';
 import { runs } from '../../support/property-runs.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 
 /** The only worker has all tasks in hand. Each takes some ms, so that waiting tasks are taken back at once. */
-function loaded(values: readonly string[], queue?: ReturnType<typeof makeQueue>, resultCapacity = 1000): Planning {
+function loaded(values: readonly string[], queueKind?: QueueKind, resultCapacity = 1000): Planning {
   const planning = new Planning({ batch: 100 });
-  planning.open(1, { resultCapacity, ...(queue && { queue }) });
+  planning.open(1, { resultCapacity, queueKind });
   planning.feed(1).serviceMs = 10;
   planning.ready(1);
   pulled(planning, ...values);
@@ -124,10 +124,10 @@ describe('tasks that were taken back', () => {
 });
 
 describe('a task with a key', () => {
-  const keyed = () => makeQueue({ ranked: false, keyed: true, ordered: false });
+  const keyed = { ranked: false, keyed: true, ordered: false };
 
   test('goes before those of its key that came after it', () => {
-    const planning = loaded(['a1', 'b1', 'b2'], keyed());
+    const planning = loaded(['a1', 'b1', 'b2'], keyed);
     expect(planning.worker(1).openLeases).toHaveLength(2);
     planning.ready(2);
     expect(leases(gives(planning, 1, 1))).toEqual(['2: b1']);
@@ -135,7 +135,7 @@ describe('a task with a key', () => {
   });
 
   test('that was cancelled keeps its key until it is given back', () => {
-    const planning = loaded(['a1', 'b1', 'b2'], keyed());
+    const planning = loaded(['a1', 'b1', 'b2'], keyed);
     cancelled(planning, 1);
     expect(planning.worker(1).abandoned.size).toBe(1);
     const commands = planning.ready(2);
@@ -146,7 +146,7 @@ describe('a task with a key', () => {
 });
 
 test('a task among ordered results keeps its place', () => {
-  const planning = loaded(['a', 'b', 'c'], makeQueue({ ranked: false, keyed: true, ordered: true }), 2);
+  const planning = loaded(['a', 'b', 'c'], { ranked: false, keyed: true, ordered: true }, 2);
   expect(planning.worker(1).openLeases).toHaveLength(2);
   planning.ready(2);
   // There is room for two results, and `b` has one of the places. `c` must not get it.

@@ -89,7 +89,7 @@ describe('room for results', () => {
 describe('tasks of the same key', () => {
   function keyed(workers: number): Planning {
     const planning = new Planning();
-    planning.open(1, { queue: makeQueue(KEYED) });
+    planning.open(1, { queueKind: KEYED });
     for (let id = 1; id <= workers; id++) planning.ready(id);
     return planning;
   }
@@ -112,7 +112,7 @@ describe('tasks of the same key', () => {
 
   test('go on once the one before has failed with its last worker', () => {
     const planning = new Planning();
-    planning.open(1, { queue: makeQueue(KEYED), maxAttempts: 1 });
+    planning.open(1, { queueKind: KEYED, maxAttempts: 1 });
     planning.ready(1);
     planning.ready(2);
     pulled(planning, 'a1', 'a2');
@@ -151,7 +151,7 @@ describe('tasks of the same key', () => {
 
   test('whose results are to come in order never fill all places with those that overtook', () => {
     const planning = new Planning();
-    planning.open(1, { queue: makeQueue({ ...KEYED, ordered: true }), resultCapacity: 3 });
+    planning.open(1, { queueKind: { ...KEYED, ordered: true }, resultCapacity: 3 });
     for (const id of [1, 2, 3, 4]) planning.ready(id);
     // b1 takes its own place and reserves that of a2. c1 would need a fourth.
     expect(leases(pulled(planning, 'a1', 'a2', 'b1', 'c1'))).toEqual(['1: a1', '2: b1']);

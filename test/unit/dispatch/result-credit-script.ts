@@ -5,7 +5,6 @@ import { isHead } from '../../../src/dispatch/plan/model/advance-ordered-head.js
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom, resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-room.js';
-import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { orderedSink } from '../../../src/results/ordered-sink.js';
 import type { ResultSink } from '../../../src/results/result-sink.js';
 import { recordingSink } from '../results/sink-recorder.js';
@@ -67,9 +66,9 @@ export class Run {
     this.capacity = resultCapacity;
     this.planning = new Planning({ concurrency, batch });
     const ordered = order !== undefined;
-    const queue = makeQueue({ ranked: false, keyed: (order?.keys ?? 0) > 0, ordered });
+    const queueKind = order?.keys ? { ranked: false, keyed: true, ordered } : undefined;
     const rerun = ordered ? 'skip' : 'repeat';
-    this.planning.open(1, { queue, ordered, resultCapacity, rerun, maxAttempts: 1000 });
+    this.planning.open(1, { queueKind, ordered, resultCapacity, rerun, maxAttempts: 1000 });
     for (let i = 0; i < 2; i++) this.boot();
     const marks = order?.keys ? tasks.map((_, i) => ({ key: i % order.keys, priority: 0 })) : undefined;
     this.hear(this.planning.apply({ type: 'pulled', feed: 1, values: tasks, marks, at: 0 }));

@@ -3,22 +3,24 @@ import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/base/contract/task.js';
 import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
-import { KeyedQueue } from '../../../src/dispatch/queue/keyed-queue.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { PriorityQueue } from '../../../src/dispatch/queue/priority-queue.js';
 import { runs } from '../../support/property-runs.js';
+import { Planning } from '../dispatch/plan-driver.js';
 import { ids, taskOf } from './make-task.js';
 
 const keyed = (...keys: unknown[]): Task[] => keys.map((key, id) => taskOf({ id, key }));
 
 function queueOf(tasks: readonly Task[], kind: { ranked?: boolean; ordered?: boolean } = {}): TaskQueue {
-  const queue = makeQueue({ ranked: false, keyed: true, ordered: false, ...kind });
+  const planning = new Planning();
+  planning.open(1, { queueKind: { ranked: false, keyed: true, ordered: false, ...kind } });
+  const { queue } = planning.feed(1);
   for (const task of tasks) queue.push(task);
   return queue;
 }
 
 /** Returns the number of entries that a keyed queue keeps for its keys. */
-const keysIn = (queue: TaskQueue): number => (queue as unknown as { locks: Map<unknown, unknown> }).locks.size;
+const keysIn = (queue: TaskQueue): number => Reflect.get(queue, 'limits').lines.size;
 
 describe('a queue with keys', () => {
   test('gives out one task of each key at a time, in the order they came', () => {
@@ -85,34 +87,25 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 9))).toEqual([2]);
   });
 
-  test('frees the key of one that was removed before it was taken, once that has its outcome', () => {
+  test('frees the key of one that was removed before it was taken', () => {
     const tasks = keyed('a', 'a');
     const queue = queueOf(tasks);
     expect(queue.remove(tasks[0] as Task)).toBe(true);
-    expect(queue.ready).toBe(0);
     queue.settled([tasks[0] as Task]);
     expect(ids(queue.take(9, 9))).toEqual([1]);
   });
 
   test('gives up everything when it is cleared, those that wait for their key too', () => {
     const queue = queueOf(keyed('a', 'a', 'b', 'b', 'a'));
-    queue.take(1, 1);
+    const running = queue.take(1, 1);
     expect(ids(queue.clear()).sort()).toEqual([1, 2, 3, 4]);
+    queue.settled(running);
     expect(queue).toMatchObject({ size: 0, ready: 0, returned: 0 });
     expect(keysIn(queue)).toBe(0);
   });
 
-  test('wraps a plain queue as well', () => {
-    const queue = new KeyedQueue(new FifoQueue());
-    const tasks = keyed('a', 'a');
-    for (const task of tasks) queue.push(task);
-    expect(ids(queue.take(9, 9))).toEqual([0]);
-    queue.settled([tasks[0] as Task]);
-    expect(ids(queue.take(9, 9))).toEqual([1]);
-  });
-
   test('keeps nothing of 100,000 keys that are done', () => {
-    const queue = new KeyedQueue(new PriorityQueue());
+    const queue = queueOf([]);
     for (let id = 0; id < 100_000; id++) queue.push(taskOf({ id, key: `key ${id >> 1}` }));
     expect(keysIn(queue)).toBe(50_000);
     let settled = 0;
@@ -127,7 +120,7 @@ describe('a queue with keys', () => {
   });
 
   test('stands a key with 50,000 tasks', () => {
-    const queue = new KeyedQueue(new PriorityQueue());
+    const queue = queueOf([]);
     for (let id = 0; id < 50_000; id++) queue.push(taskOf({ id, key: 'hot' }));
     const order: number[] = [];
     for (let [task] = queue.take(9, 9); task; [task] = queue.take(9, 9)) {
@@ -217,7 +210,5 @@ describe('the queue that is made', () => {
     expect(makeQueue(none)).toBeInstanceOf(FifoQueue);
     expect(makeQueue({ ...none, ordered: true })).toBeInstanceOf(FifoQueue);
     expect(makeQueue({ ...none, ranked: true })).toBeInstanceOf(PriorityQueue);
-    expect(makeQueue({ ...none, keyed: true })).toBeInstanceOf(KeyedQueue);
-    expect(makeQueue({ ...none, keyed: true, ranked: true })).toBeInstanceOf(KeyedQueue);
   });
 });

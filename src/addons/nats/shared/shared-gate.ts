@@ -99,7 +99,7 @@ export class SharedGate implements Policy {
     const { tasks, needsTickets } = this;
     // A task that may get its permit in a moment keeps a slot free.
     const isReserved = tasks.undecided.size >= Math.max(1, this.state.totals.free);
-    const isRouted = feed !== undefined && this.keys.queues.has(feed.id);
+    const isRouted = feed !== undefined && this.keys.queues.get(feed.id)?.followsRoom === true;
     if (!needsTickets && !(head && tasks.concern(head, isRouted))) return isReserved ? 0 : Number.POSITIVE_INFINITY;
     // A task behind another one would hold its permit without running.
     if (worker.unanswered > 0) return 0;

@@ -1,4 +1,3 @@
-import { IdMap } from '../../../base/collections/id-map.js';
 import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
 import type { FeedId, Task } from '../../../base/contract/task.js';
 import type { TaskQueue } from '../../../base/contract/task-queue.js';
@@ -12,13 +11,13 @@ import type { Moment } from './key-limits.js';
 import type { Router } from './router.js';
 import { RoutingQueue } from './routing-queue.js';
 
-/** The policy behind the options `perKey`, `affinity` and `id`. Each feed that has one gets a routing queue. */
+/** The policy behind the options `key`, `perKey`, `affinity` and `id`. Each feed that has one gets a routing queue. */
 export class KeyPolicy implements Policy, Router {
   moment: Moment = { at: 0 };
   readonly history: AffinityHistory = new AffinityHistory();
   readonly duplicates: Duplicates;
   readonly passing: Set<FeedId> = new Set();
-  readonly queues: IdMap<RoutingQueue> = new IdMap();
+  readonly queues: Map<FeedId, RoutingQueue> = new Map();
   /** Feeds by the time at which a rate or their patience lets a task go. */
   readonly timers: IndexedPriorityQueue = new IndexedPriorityQueue();
 
@@ -27,8 +26,8 @@ export class KeyPolicy implements Policy, Router {
   }
 
   queue(queue: TaskQueue, { id, solver, queueKind }: FeedConfig, plan: PlanControl): TaskQueue {
-    if (!queueKind?.routing) return queue;
-    const own = new RoutingQueue(queueKind.routing, queueKind.ordered, solver, this, plan);
+    if (!queueKind?.keyed && !queueKind?.routing) return queue;
+    const own = new RoutingQueue(queueKind, solver, this, plan);
     this.queues.set(id, own);
     return own;
   }

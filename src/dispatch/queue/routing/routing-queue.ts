@@ -1,6 +1,6 @@
 import { IdMap } from '../../../base/collections/id-map.js';
 import type { Marks, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
-import type { FreeWorker, Routing, TaskQueue } from '../../../base/contract/task-queue.js';
+import type { FreeWorker, QueueKind, Routing, TaskQueue } from '../../../base/contract/task-queue.js';
 import type { PlanControl } from '../../plan/policies/policy.js';
 import { ResultSlots } from '../ordered-result-slots.js';
 import { LEVEL_MS } from '../priority-queue.js';
@@ -10,14 +10,17 @@ import { byArrival, byRank, type Entry, entryHeap } from './entry.js';
 import { KeyLimits, type Offers } from './key-limits.js';
 import type { Router } from './router.js';
 
+/** The rules of a stream that has only `key`. */
+const ONE_PER_KEY: Routing = { concurrency: 1, rate: undefined, fair: false, patience: 0 };
+
 /**
- * The queue of a feed with `perKey`, `affinity` or `id`. A task waits in the line of its key, is offered when the limits
+ * The queue of a feed with `key`, `affinity` or `id`. A task waits in the line of its key, is offered when the limits
  * allow it, and is taken by rank or by affinity. A duplicate stays here until its leader has an outcome.
  */
 export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
   size = 0;
   returned = 0;
-  readonly followsRoom = true;
+  readonly followsRoom: boolean;
   private readonly solver: string | undefined;
   private readonly router: Router;
   private readonly plan: PlanControl;
@@ -35,12 +38,13 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
   private passesUntil: number | undefined;
   private turns = 0;
 
-  constructor(routing: Routing, ordered: boolean, solver: string | undefined, router: Router, plan: PlanControl) {
+  constructor({ routing, ordered }: QueueKind, solver: string | undefined, router: Router, plan: PlanControl) {
     this.solver = solver;
     this.router = router;
     this.plan = plan;
-    this.routing = routing;
-    this.limits = new KeyLimits(routing, this);
+    this.followsRoom = routing !== undefined;
+    this.routing = routing ?? ONE_PER_KEY;
+    this.limits = new KeyLimits(this.routing, this);
     this.places = ordered ? new ResultSlots() : undefined;
   }
 
