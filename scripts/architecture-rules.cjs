@@ -16,13 +16,18 @@ const CORE = {
 };
 /** The add-ons, each with the other add-ons that it may import. */
 const ADDONS = {
+  keys: [],
+  windows: [],
   journal: [],
-  nats: ['journal'],
+  nats: ['journal', 'keys'],
   monitor: [],
   plugin: [],
   testing: [],
   command: ['journal', 'nats', 'monitor'],
 };
+/** The add-ons that a pool loads by option, and the one folder of the core that names them. */
+const POLICIES = ['keys', 'windows'].map((name) => `addons/${name}`);
+const TABLE = '^src/pool/addons/';
 const ENTRY_POINTS = '^src/(index|worker|testing|terminal|report|otel|plugin|journal|nats)\\.ts$';
 
 const rooms = (names) => `^src/(${names.join('|')})/`;
@@ -38,7 +43,11 @@ const floors = [
   only('base', [], 'base/ imports no other room.'),
   only('platform', [rooms(['base'])], 'platform/ imports only base/.'),
   ...Object.entries(CORE).flatMap(([room, { uses, knows }]) => [
-    only(room, [rooms(['base', 'platform', ...uses, ...knows])], `See CORE for what ${room}/ may import.`),
+    only(
+      room,
+      [rooms(['base', 'platform', ...uses, ...knows, ...(room === 'pool' ? POLICIES : [])])],
+      `See CORE for what ${room}/ may import.`,
+    ),
     {
       name: `types-for-${room}`,
       comment: `${room}/ takes only types from these rooms: stages meet in pool/.`,
@@ -54,6 +63,20 @@ const floors = [
       'Of the core, an add-on imports only base/, platform/ and pool/extension.ts.',
     ),
   ),
+  {
+    name: 'one-table-names-addons',
+    comment: 'In the core, only pool/addons/ names add-ons.',
+    severity: 'error',
+    from: { path: '^src/pool/', pathNot: TABLE },
+    to: { path: '^src/addons/' },
+  },
+  {
+    name: 'policies-take-only-types',
+    comment: 'The pool loads these add-ons, so they cannot load the pool. They act through what the plan gives them.',
+    severity: 'error',
+    from: { path: rooms(POLICIES) },
+    to: { path: '^src/pool/', dependencyTypesNot: ['type-only'] },
+  },
   {
     name: 'known-rooms',
     comment: 'A new room or add-on needs a row in CORE or ADDONS.',
@@ -84,10 +107,11 @@ module.exports = {
     ...floors,
     {
       name: 'no-cycles',
-      comment: 'Files do not go round in circles, not even in their types.',
+      comment:
+        'Files do not go round in circles, not even in their types. Only the types of policies lead back to their table.',
       severity: 'error',
       from: { path: '^src/' },
-      to: { circular: true },
+      to: { circular: true, viaOnly: { pathNot: rooms(POLICIES) } },
     },
     {
       name: 'link-meets-worker-on-the-wire',

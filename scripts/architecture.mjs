@@ -62,8 +62,10 @@ process.exitCode = complaints.length === 0 ? 0 : 1;
 /** Reports import cycles: a folder that cannot be placed above all folders it imports from is in a cycle or depends on one. */
 function checkCircles(arrows) {
   const below = new Map();
-  for (const pair of arrows.keys()) {
+  for (const [pair, isCode] of arrows) {
     const [from, to] = pair.split(' ');
+    // The pool loads policies, and they know its types.
+    if (!isCode && to === 'pool' && arrows.has(`pool ${from}`)) continue;
     below.set(from, [...(below.get(from) ?? []), to]);
   }
   const placed = new Set();

@@ -10,6 +10,8 @@ export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
 export { DeadlineTimer } from '../dispatch/deadline-timer.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
 export { ObserverHub } from '../dispatch/observer-hub.js';
+export type { PlanEvent } from '../dispatch/plan/model/events-and-commands.js';
+export type { FeedConfig } from '../dispatch/plan/model/feed.js';
 export { serves } from '../dispatch/plan/model/lanes.js';
 export { taskOf } from '../dispatch/plan/model/leases.js';
 export type { PlanView } from '../dispatch/plan/model/plan-state.js';
@@ -19,10 +21,7 @@ export {
   ABANDONED,
   type Abandonment,
 } from '../dispatch/plan/model/worker-ledger.js';
-export type { PlanControl, Policy } from '../dispatch/plan/policies/policy.js';
-export { NO_KEY } from '../dispatch/queue/key-and-priority.js';
-export { type DuplicateQueue, Duplicates } from '../dispatch/queue/routing/duplicates.js';
-export { KeyPolicy } from '../dispatch/queue/routing/key-policy.js';
+export type { AssignControl, Assigner, JointLease, PlanControl, Policy } from '../dispatch/plan/policies/policy.js';
 export { retryAfter } from '../dispatch/retry-policy.js';
 export { taskError, timeoutError } from '../dispatch/task-errors.js';
 export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/timeout-scan.js';

@@ -1,10 +1,8 @@
 import type { Task } from '../../base/contract/task.js';
 import type { TaskQueue } from '../../base/contract/task-queue.js';
+import { LEVEL_MS } from '../../base/task-marks.js';
 import { TaskHeap } from './task-heap.js';
 import { TaskList } from './task-list.js';
-
-/** Milliseconds of waiting that make up for one level of priority. */
-export const LEVEL_MS = 1000;
 
 /**
  * Orders tasks by priority and age. A task overtakes newer tasks of a higher priority once it has waited one second

@@ -1,16 +1,16 @@
+import { KeyPolicy } from '../../addons/keys/key-policy.js';
+import { WindowPolicy } from '../../addons/windows/window-policy.js';
 import type { SolverOffer } from '../../base/contract/solver.js';
 import type { QueueKind } from '../../base/contract/task-queue.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { Policy } from '../../dispatch/plan/policies/policy.js';
 import { makeQueue } from '../../dispatch/queue/make-queue.js';
-import { KeyPolicy } from '../../dispatch/queue/routing/key-policy.js';
-import { WindowPolicy } from '../../dispatch/queue/windows/window-policy.js';
 import { FIFO } from '../calls/run-calls.js';
 import type { CheckedPoolOptions } from '../options/check-options.js';
 import { routingOf } from '../options/routing-option-rules.js';
 import { windowMismatch } from '../options/window-option-rules.js';
 import type { FeedQueue, Intake } from '../pool-types.js';
-import { windowIntake } from '../window-intake.js';
+import { windowIntake } from './window-intake.js';
 
 /** Knows which option needs which add-on, and gives a pool their policies when they are first needed. */
 export class PoolAddons {

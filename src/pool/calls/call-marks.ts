@@ -1,5 +1,5 @@
 import type { Marks } from '../../base/contract/task.js';
-import { NO_KEY } from '../../dispatch/queue/key-and-priority.js';
+import { NO_KEY } from '../../base/task-marks.js';
 
 type CallOptions = { readonly [K in keyof Marks]?: Marks[K] | undefined };
 

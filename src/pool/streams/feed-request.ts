@@ -1,8 +1,8 @@
 import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource } from '../../base/contract/source.js';
+import { markTasks } from '../../base/task-marks.js';
 import { schedulerThread } from '../../crew/link/thread/scheduler-thread.js';
-import { markTasks } from '../../dispatch/queue/key-and-priority.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { makeSink, type ResultConsumer } from '../../results/make-sink.js';

@@ -1,3 +1,6 @@
+import type { Entry } from '../../../src/addons/keys/entry.js';
+import { RoutingQueue } from '../../../src/addons/keys/routing-queue.js';
+import { WindowQueue } from '../../../src/addons/windows/window-queue.js';
 import { IdMap } from '../../../src/base/collections/id-map.js';
 import { ReusableList } from '../../../src/base/collections/reusable-list.js';
 import type { Task } from '../../../src/base/contract/task.js';
@@ -5,9 +8,6 @@ import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
 import { ABANDONED, type Feed, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { newResultOrder, type ResultOrder } from '../../../src/dispatch/plan/model/result-order.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
-import type { Entry } from '../../../src/dispatch/queue/routing/entry.js';
-import { RoutingQueue } from '../../../src/dispatch/queue/routing/routing-queue.js';
-import { WindowQueue } from '../../../src/dispatch/queue/windows/window-queue.js';
 import { deepCopy } from './deep-copy.js';
 
 /** All that a routing queue knows about tasks, in the order in which they came. */

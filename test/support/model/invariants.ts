@@ -1,5 +1,6 @@
 import type { Task } from '../../../src/base/contract/task.js';
 import { WorkerLostError } from '../../../src/base/errors/error-classes.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import { isHead } from '../../../src/dispatch/plan/model/advance-ordered-head.js';
 import {
   ABANDONED,
@@ -9,7 +10,6 @@ import {
 } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-room.js';
 import { nextReadyTask } from '../../../src/dispatch/plan/rules/ready-tasks.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { must } from './broken.js';
 import { tasksIn, tasksOf } from './copy-plan.js';
 import { keysOf, permitGateOf, shutGateOf } from './policies.js';

@@ -1,8 +1,8 @@
+import { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
+import { WindowPolicy } from '../../../src/addons/windows/window-policy.js';
 import type { Task } from '../../../src/base/contract/task.js';
 import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import type { Policy } from '../../../src/dispatch/plan/policies/policy.js';
-import { KeyPolicy } from '../../../src/dispatch/queue/routing/key-policy.js';
-import { WindowPolicy } from '../../../src/dispatch/queue/windows/window-policy.js';
 import type { TaskScript, WorldScript } from './script.js';
 
 /** Allows nothing, as a controller that waits out the rates of the one before. */

@@ -1,11 +1,11 @@
+import { byRank } from '../../../src/addons/keys/entry.js';
+import type { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
 import type { Marks, Task } from '../../../src/base/contract/task.js';
 import type { Routing } from '../../../src/base/contract/task-queue.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import type { Feed, PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom } from '../../../src/dispatch/plan/model/result-room.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
-import { byRank } from '../../../src/dispatch/queue/routing/entry.js';
-import type { KeyPolicy } from '../../../src/dispatch/queue/routing/key-policy.js';
 import { must } from './broken.js';
 import { entriesOf, tasksIn, tasksOf } from './copy-plan.js';
 import { keysOf } from './policies.js';

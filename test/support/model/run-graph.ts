@@ -1,5 +1,5 @@
 import type { KeyAndPriority, Task } from '../../../src/base/contract/task.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 import { checkPoolOptions } from '../../../src/pool/options/check-options.js';
 import type { Ending, PoolCore } from '../../../src/pool/pool-types.js';

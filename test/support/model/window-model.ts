@@ -1,12 +1,12 @@
+import { Regroup } from '../../../src/addons/windows/waiting-windows.js';
+import { queueOf } from '../../../src/addons/windows/window-lane.js';
+import type { WindowPolicy } from '../../../src/addons/windows/window-policy.js';
 import type { Task } from '../../../src/base/contract/task.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom } from '../../../src/dispatch/plan/model/result-room.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
-import { Regroup } from '../../../src/dispatch/queue/windows/waiting-windows.js';
-import { queueOf } from '../../../src/dispatch/queue/windows/window-lane.js';
-import type { WindowPolicy } from '../../../src/dispatch/queue/windows/window-policy.js';
 import type { Books } from './books.js';
 import { must } from './broken.js';
 import { tasksOf } from './copy-plan.js';

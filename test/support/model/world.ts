@@ -1,5 +1,6 @@
 import type { Member } from '../../../src/base/contract/quorum.js';
 import type { Inherited, LeaseId, Task } from '../../../src/base/contract/task.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import type {
   Children,
@@ -14,7 +15,6 @@ import { plan } from '../../../src/dispatch/plan/plan.js';
 import type { PolicyNote } from '../../../src/dispatch/plan/policies/policy.js';
 import { record } from '../../../src/dispatch/plan/record.js';
 import { hasAmpleRoom } from '../../../src/dispatch/plan/rules/batch-size.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { scanTimeouts, type TimeoutScanResult, timedWorkers } from '../../../src/dispatch/timeout-scan.js';
 import { quorumOf } from '../../../src/quorum/quorum-members.js';

@@ -1,10 +1,10 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, test } from 'vitest';
+import { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
 import type { KeyAndPriority } from '../../../src/base/contract/task.js';
 import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
-import { KeyPolicy } from '../../../src/dispatch/queue/routing/key-policy.js';
 
 const BROKEN = new Error('the key broke');
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import type { PlanConfig } from '../../../src/dispatch/plan/model/plan-state.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 
 /** Queues tasks that each wish to transfer a buffer, which is large only for `moved`. Then a worker becomes ready. */

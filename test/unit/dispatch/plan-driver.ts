@@ -1,3 +1,5 @@
+import { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
+import { WindowPolicy } from '../../../src/addons/windows/window-policy.js';
 import type { Task } from '../../../src/base/contract/task.js';
 import type {
   Children,
@@ -16,8 +18,6 @@ import {
 import { plan } from '../../../src/dispatch/plan/plan.js';
 import { record } from '../../../src/dispatch/plan/record.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
-import { KeyPolicy } from '../../../src/dispatch/queue/routing/key-policy.js';
-import { WindowPolicy } from '../../../src/dispatch/queue/windows/window-policy.js';
 import { keysOf } from '../../support/model/policies.js';
 
 /** An answer of a worker: `count` consecutive leases from `first`. Exceptions are listed by position. */

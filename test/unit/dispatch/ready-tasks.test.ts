@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/base/contract/task.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import { wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { leases, ofType, Planning, valuesOf } from './plan-driver.js';
 

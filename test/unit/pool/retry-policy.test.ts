@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import type { Task } from '../../../src/base/contract/task.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 
 const task = (attempts: number, losses = 0): Task => ({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { AffinityHistory } from '../../../src/dispatch/queue/routing/affinity-history.js';
+import { AffinityHistory } from '../../../src/addons/keys/affinity-history.js';
 
 test('remembers the 1,024 keys that a worker has used last', () => {
   const history = new AffinityHistory();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { AffinityHistory } from '../../../src/dispatch/queue/routing/affinity-history.js';
-import { AffinityIndex } from '../../../src/dispatch/queue/routing/affinity-index.js';
-import type { Entry } from '../../../src/dispatch/queue/routing/entry.js';
+import { AffinityHistory } from '../../../src/addons/keys/affinity-history.js';
+import { AffinityIndex } from '../../../src/addons/keys/affinity-index.js';
+import type { Entry } from '../../../src/addons/keys/entry.js';
 
 const PATIENCE = 20;
 const [BUSY, IDLE] = [1, 2];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { markTasks, NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { markTasks, NO_KEY } from '../../../src/base/task-marks.js';
 
 test('nobody is asked where there is neither key nor priority', () => {
   expect(markTasks({})).toBeUndefined();

@@ -1,5 +1,5 @@
 import type { Task } from '../../../src/base/contract/task.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 
 /** Creates a waiting task. By default it was queued at once as number `id` of its feed. */
 export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task => ({

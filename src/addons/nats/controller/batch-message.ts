@@ -1,7 +1,8 @@
 import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
+import { NO_KEY } from '../../../base/task-marks.js';
 import type { TasksFrame } from '../../../base/wire/worker-frames.js';
-import { NO_KEY, type PlanView } from '../../../pool/extension.js';
+import type { PlanView } from '../../../pool/extension.js';
 import type { BatchMessage } from '../protocol/messages.js';
 import type { JournalEntries } from './journal-port.js';
 

@@ -1,11 +1,10 @@
 import type { Connector } from '../../../base/contract/broker.js';
 import type { LeaseId, Task } from '../../../base/contract/task.js';
+import { NO_KEY } from '../../../base/task-marks.js';
 import { refusal } from '../../../platform/option-rules.js';
 import {
   type Dispatcher,
   type FeedView,
-  KeyPolicy,
-  NO_KEY,
   type PlanControl,
   type PlanView,
   type Policy,
@@ -13,6 +12,7 @@ import {
   taskOf,
   type WorkerView,
 } from '../../../pool/extension.js';
+import { KeyPolicy } from '../../keys/key-policy.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import type { CheckedShared } from '../options/shared-limits.js';
 import { type Permit, Permits } from './permits.js';

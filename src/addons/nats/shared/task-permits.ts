@@ -1,5 +1,6 @@
 import type { SharedOutcome, Task } from '../../../base/contract/task.js';
-import { type Dispatcher, NO_KEY } from '../../../pool/extension.js';
+import { NO_KEY } from '../../../base/task-marks.js';
+import type { Dispatcher } from '../../../pool/extension.js';
 import { type Permit, type Permits, resourceOf } from './permits.js';
 import { SharedIds } from './shared-ids.js';
 

@@ -4,7 +4,7 @@ import type { FeedId, KeyAndPriority, Marks, Task } from '../../../base/contract
 import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
-import { NO_KEY } from '../../queue/key-and-priority.js';
+import { NO_KEY } from '../../../base/task-marks.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';

@@ -1,5 +1,5 @@
 import type { LeaseId, Task } from '../../../base/contract/task.js';
-import { NO_KEY } from '../../queue/key-and-priority.js';
+import { NO_KEY } from '../../../base/task-marks.js';
 import { changeFeed } from './change-tracking.js';
 import type { OwnTask } from './own-task.js';
 import type { Feed, PlanState, WorkerLedger } from './plan-state.js';

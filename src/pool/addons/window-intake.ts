@@ -1,8 +1,8 @@
-import type { Marks } from '../base/contract/task.js';
-import { NO_KEY } from '../dispatch/queue/key-and-priority.js';
-import { type CheckedWindow, refuseWithWindow } from './options/window-option-rules.js';
-import type { Intake } from './pool-types.js';
-import { callInContext } from './streams/feed-request.js';
+import type { Marks } from '../../base/contract/task.js';
+import { NO_KEY } from '../../base/task-marks.js';
+import { type CheckedWindow, refuseWithWindow } from '../options/window-option-rules.js';
+import type { Intake } from '../pool-types.js';
+import { callInContext } from '../streams/feed-request.js';
 
 /** Adds what `window.by` says to the marks of all tasks that enter a pool. */
 export function windowIntake(options: CheckedWindow): Intake {

@@ -1,4 +1,4 @@
-import type { WorkerId } from '../../../base/contract/task.js';
+import type { WorkerId } from '../../base/contract/task.js';
 
 /** Number of keys that are remembered for each worker. */
 const MAX_KEYS = 1024;

@@ -1,6 +1,5 @@
-import type { FeedId } from '../../../base/contract/task.js';
-import type { FeedView } from '../../plan/model/view.js';
-import type { AssignControl } from '../../plan/policies/policy.js';
+import type { FeedId } from '../../base/contract/task.js';
+import type { AssignControl, FeedView } from '../../pool/extension.js';
 import { WaitingWindows, type Window } from './waiting-windows.js';
 import type { WindowQueue } from './window-queue.js';
 

@@ -1,9 +1,16 @@
-import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
-import type { TaskQueue } from '../../../base/contract/task-queue.js';
-import type { PlanEvent } from '../../plan/model/events-and-commands.js';
-import type { FeedConfig } from '../../plan/model/feed.js';
-import type { FeedView, WorkerView } from '../../plan/model/view.js';
-import type { AssignControl, Assigner, JointLease, PlanControl, Policy } from '../../plan/policies/policy.js';
+import type { LeaseId, Task, WorkerId } from '../../base/contract/task.js';
+import type { TaskQueue } from '../../base/contract/task-queue.js';
+import type {
+  AssignControl,
+  Assigner,
+  FeedConfig,
+  FeedView,
+  JointLease,
+  PlanControl,
+  PlanEvent,
+  Policy,
+  WorkerView,
+} from '../../pool/extension.js';
 import { Regroup } from './waiting-windows.js';
 import { queueOf, WindowLane } from './window-lane.js';
 import { WindowQueue } from './window-queue.js';

@@ -1,6 +1,6 @@
-import { ArrayQueue } from '../../../base/collections/array-queue.js';
-import type { KeyRules } from '../../../base/contract/task-queue.js';
-import { NO_KEY } from '../key-and-priority.js';
+import { ArrayQueue } from '../../base/collections/array-queue.js';
+import type { KeyRules } from '../../base/contract/task-queue.js';
+import { NO_KEY } from '../../base/task-marks.js';
 import { byArrival, type Entry, entryHeap, type KeyLine } from './entry.js';
 
 /** A time in ms. All attempts of one plan share it, and it moves on while they are sent. */

@@ -1,5 +1,5 @@
-import { Heap } from '../../../base/collections/heap.js';
-import type { WorkerId } from '../../../base/contract/task.js';
+import { Heap } from '../../base/collections/heap.js';
+import type { WorkerId } from '../../base/contract/task.js';
 import type { AffinityHistory } from './affinity-history.js';
 import { byRank, type Entry, setPlace } from './entry.js';
 

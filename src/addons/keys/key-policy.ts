@@ -1,10 +1,7 @@
-import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
-import type { FeedId, Task } from '../../../base/contract/task.js';
-import type { TaskQueue } from '../../../base/contract/task-queue.js';
-import type { PlanEvent } from '../../plan/model/events-and-commands.js';
-import type { FeedConfig } from '../../plan/model/feed.js';
-import type { FeedView } from '../../plan/model/view.js';
-import type { PlanControl, Policy } from '../../plan/policies/policy.js';
+import { IndexedPriorityQueue } from '../../base/collections/indexed-priority-queue.js';
+import type { FeedId, Task } from '../../base/contract/task.js';
+import type { TaskQueue } from '../../base/contract/task-queue.js';
+import type { FeedConfig, FeedView, PlanControl, PlanEvent, Policy } from '../../pool/extension.js';
 import { AffinityHistory } from './affinity-history.js';
 import { Duplicates } from './duplicates.js';
 import type { Moment } from './key-limits.js';

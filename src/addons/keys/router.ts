@@ -1,4 +1,4 @@
-import type { FeedId } from '../../../base/contract/task.js';
+import type { FeedId } from '../../base/contract/task.js';
 import type { AffinityHistory } from './affinity-history.js';
 import type { Duplicates } from './duplicates.js';
 import type { Moment } from './key-limits.js';

@@ -1,13 +1,13 @@
-import { IdMap } from '../../../base/collections/id-map.js';
-import type { Marks, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
-import type { FreeWorker, QueueKind, Routing, TaskQueue } from '../../../base/contract/task-queue.js';
-import type { PlanControl } from '../../plan/policies/policy.js';
-import { ResultSlots } from '../ordered-result-slots.js';
-import { LEVEL_MS } from '../priority-queue.js';
+import { IdMap } from '../../base/collections/id-map.js';
+import type { Marks, SharedOutcome, Task, WorkerId } from '../../base/contract/task.js';
+import type { FreeWorker, QueueKind, Routing, TaskQueue } from '../../base/contract/task-queue.js';
+import { LEVEL_MS } from '../../base/task-marks.js';
+import type { PlanControl } from '../../pool/extension.js';
 import { AffinityIndex } from './affinity-index.js';
 import type { DuplicateQueue } from './duplicates.js';
 import { byArrival, byRank, type Entry, entryHeap } from './entry.js';
 import { KeyLimits, type Offers } from './key-limits.js';
+import { ResultSlots } from './ordered-result-slots.js';
 import type { Router } from './router.js';
 
 /** The rules of a stream that has only `key`. */

@@ -1,10 +1,13 @@
-import type { Marks } from '../../base/contract/task.js';
-import type { TransferList } from '../../base/contract/transfer-list.js';
-import { describeValue } from '../../base/errors/describe-value.js';
-import { OptionError } from '../../base/errors/error-classes.js';
+import type { Marks } from './contract/task.js';
+import type { TransferList } from './contract/transfer-list.js';
+import { describeValue } from './errors/describe-value.js';
+import { OptionError } from './errors/error-classes.js';
 
 /** The key of a task whose stream has no `key` option. */
 export const NO_KEY: unique symbol = Symbol('no key');
+
+/** Milliseconds of waiting that make up for one level of priority. */
+export const LEVEL_MS = 1000;
 
 /** The options that are read once for each task, when it is queued. */
 export interface MarkOptions<T> {

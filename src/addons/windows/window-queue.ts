@@ -1,5 +1,5 @@
-import type { Marks, Task } from '../../../base/contract/task.js';
-import type { TaskQueue } from '../../../base/contract/task-queue.js';
+import type { Marks, Task } from '../../base/contract/task.js';
+import type { TaskQueue } from '../../base/contract/task-queue.js';
 import type { WaitingWindows, Window } from './waiting-windows.js';
 
 /**

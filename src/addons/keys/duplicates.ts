@@ -1,5 +1,5 @@
-import { IdMap } from '../../../base/collections/id-map.js';
-import type { SharedOutcome, Task } from '../../../base/contract/task.js';
+import { IdMap } from '../../base/collections/id-map.js';
+import type { SharedOutcome, Task } from '../../base/contract/task.js';
 
 /** The queue of a task with an id. Both methods ignore a task that no longer waits there. */
 export interface DuplicateQueue {

@@ -1,5 +1,5 @@
-import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
-import type { Task } from '../../../base/contract/task.js';
+import { IndexedPriorityQueue } from '../../base/collections/indexed-priority-queue.js';
+import type { Task } from '../../base/contract/task.js';
 
 /** The group of tasks whose window has failed. It replaces what `window.by` said. */
 export class Regroup {
