@@ -18,6 +18,7 @@ const CORE = {
 const ADDONS = {
   keys: [],
   windows: [],
+  policies: [],
   journal: [],
   nats: ['journal', 'keys'],
   monitor: [],
@@ -26,7 +27,7 @@ const ADDONS = {
   command: ['journal', 'nats', 'monitor'],
 };
 /** The add-ons that a pool loads by option, and the one folder of the core that names them. */
-const POLICIES = ['keys', 'windows'].map((name) => `addons/${name}`);
+const POLICIES = ['keys', 'windows', 'policies'].map((name) => `addons/${name}`);
 const TABLE = '^src/pool/addons/';
 const ENTRY_POINTS = '^src/(index|worker|testing|terminal|report|otel|plugin|journal|nats)\\.ts$';
 

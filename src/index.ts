@@ -83,6 +83,7 @@ export {
   TeardownError,
   WorkerLostError,
 } from './base/errors/error-classes.js';
+export type { QueueControl, QueuedTask, QueuePolicy } from './base/queue-policy.js';
 export type { CloseOptions } from './pool/api/close-options.js';
 export { type DrainOnSignalsOptions, drainOnSignals } from './pool/api/drain-on-signals.js';
 export { type MapAsyncContext, type MapAsyncOptions, mapAsync } from './pool/api/map-async.js';

@@ -33,6 +33,8 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
   setHeldWorkers?(count: number, isStarving: boolean): boolean;
   warn?(message: string): void;
+  /** Called if a policy cannot go on. */
+  failed?(error: unknown): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
   changed(): void;
 }
@@ -294,6 +296,8 @@ export class Dispatcher {
         return this.feeds.get(command.feed)?.fail(command.task, command.last);
       case 'fatal':
         return this.feeds.get(command.feed)?.fatal(command.error);
+      case 'fail-pool':
+        return this.config.failed?.(command.error);
       case 'cancel':
         return this.feeds.get(command.feed)?.cancel(command.tasks, command.reason);
       case 'cancel-leader': {

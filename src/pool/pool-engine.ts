@@ -43,6 +43,7 @@ export interface StageEvents {
   readonly logs$: Subject<LogLine>;
   /** The plan state has changed: something was settled, queued, or has ended. */
   changed(): void;
+  failAll(error: unknown): void;
 }
 
 export interface CoreConfig

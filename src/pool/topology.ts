@@ -82,6 +82,7 @@ export function assemblePool(
       setHeldWorkers: (count, isStarving) =>
         crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
       warn,
+      failed: (error) => core.failAll(error),
       changed: () => core.changed(),
     });
     open?.logs?.connect(core.logs$, watch);

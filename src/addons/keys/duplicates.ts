@@ -52,6 +52,10 @@ export class Duplicates {
     if (flight && !flight.leader) setLeader(flight, task);
   }
 
+  leads(task: Task): boolean {
+    return this.byTask.get(task.id)?.leader === task;
+  }
+
   /** Whether the task is a leader for which others wait. */
   isAwaited(task: Task): boolean {
     const flight = this.byTask.get(task.id);

@@ -90,8 +90,11 @@ export class KeyPolicy implements Policy, Router {
     const children = new Map<Task, Set<Task>>();
     for (const command of plan.commands) {
       if (!('feed' in command && this.queues.has(command.feed))) continue;
-      if (command.type === 'fail') duplicates.settle(command.task, { failed: command.task });
-      else if (command.type === 'cancel') for (const task of command.tasks) this.leave(plan, task);
+      if (command.type === 'fail') {
+        // A policy may fail a task that has never run. That says nothing about its duplicates.
+        if (duplicates.leads(command.task)) duplicates.settle(command.task, { failed: command.task });
+        else this.leave(plan, command.task);
+      } else if (command.type === 'cancel') for (const task of command.tasks) this.leave(plan, task);
       else if (command.type === 'enqueued') children.set(command.parent, new Set(command.tasks));
       else if (command.type === 'deliver') {
         const { worker, tasks, values } = command;

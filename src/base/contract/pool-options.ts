@@ -1,4 +1,5 @@
 import type { NextObserver } from 'rxjs';
+import type { QueuePolicy } from '../queue-policy.js';
 import type { WindowOptions } from './batch-solver.js';
 import type { Journal } from './journal.js';
 import type { DeadLetter, Outcome } from './outcome.js';
@@ -217,6 +218,11 @@ export interface PoolOptions<T = unknown> {
    * ```
    */
   readonly rate?: Rate | undefined;
+  /**
+   * Rules of your own for the tasks that wait, in all streams and calls. Each function makes one {@link QueuePolicy}. It is
+   * called once for each pool that starts, so that the policy can have a state. Default: none.
+   */
+  readonly policies?: readonly (() => QueuePolicy<T>)[] | undefined;
   /**
    * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
    * is tried. Default 30,000.

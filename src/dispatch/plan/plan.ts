@@ -35,16 +35,17 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   // Preempted tasks are queued again and must be counted.
   if (preemptForHead(state, 'in hand', commands)) updateTotals(state);
   const before = commands.length;
-  let heldUntil = control && assigner ? assigner.assign(control) : assignBatches(state, commands);
+  const heldUntil = control && assigner ? assigner.assign(control) : assignBatches(state, commands);
   replenish(state, commands);
   // Every change to the totals comes with a command, unless a policy has made it.
   if (commands.length > before || control) updateTotals(state);
+  let dueAt: number | undefined;
   if (control) {
-    for (const policy of policies) heldUntil = earliest(heldUntil, policy.finish?.(control));
+    for (const policy of policies) dueAt = earliest(dueAt, policy.finish?.(control));
     control.commands = [];
   }
   clearChanges(state);
-  scheduleWakeUp(state, heldUntil, !assigner && isRateLimited(state), commands);
+  scheduleWakeUp(state, heldUntil, !assigner && isRateLimited(state), dueAt, commands);
   // Commands to workers come first, because user code may be slow.
   return byUrgency(commands);
 }
@@ -84,6 +85,7 @@ const URGENCY: Record<Command['type'], number> = {
   ended: 1,
   fail: 1,
   fatal: 1,
+  'fail-pool': 1,
   cancel: 1,
   'cancel-leader': 1,
   retry: 1,

@@ -12,7 +12,7 @@ const OPTION_GROUPS = [
   {
     of: 'openPool, workerPool, solveWith(worker) and serveWorkers',
     names:
-      'size spareWorkers concurrency queueCapacity queueBytes batch window rate startTimeout stopTimeout lingerTimeout idleTimeout grace recycle isolation resourceLimits env execArgv cwd logs name setupData checkClones',
+      'size spareWorkers concurrency queueCapacity queueBytes batch window rate policies startTimeout stopTimeout lingerTimeout idleTimeout grace recycle isolation resourceLimits env execArgv cwd logs name setupData checkClones',
   },
   { of: 'openPool', names: 'maxQueue perKey patience' },
   {

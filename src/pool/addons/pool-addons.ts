@@ -1,4 +1,5 @@
 import { KeyPolicy } from '../../addons/keys/key-policy.js';
+import { UserPolicies } from '../../addons/policies/user-policies.js';
 import { WindowPolicy } from '../../addons/windows/window-policy.js';
 import type { SolverOffer } from '../../base/contract/solver.js';
 import type { QueueKind } from '../../base/contract/task-queue.js';
@@ -23,10 +24,11 @@ export class PoolAddons {
   constructor(options: CheckedPoolOptions, dispatcher: Dispatcher) {
     this.options = options;
     this.dispatcher = dispatcher;
-    const { window } = options;
+    const { window, policies } = options;
     this.intake = window && windowIntake(window);
     // The queue of the first policy is around those of all others.
     if (window) this.add(new WindowPolicy(window));
+    if (policies?.length) this.add(new UserPolicies(policies.map((make) => make())));
   }
 
   /** Returns the queue of a feed that is about to open. */

@@ -27,7 +27,7 @@ import { type CheckedWindow, windowRule } from './window-option-rules.js';
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
   Omit<PoolOptions, 'size' | 'recycle' | 'window' | keyof CheckedNodeOptions>,
-  'queueBytes' | 'rate' | 'setupData'
+  'queueBytes' | 'rate' | 'policies' | 'setupData'
 > &
   RoutingOptions &
   CheckedNodeOptions & {
@@ -69,6 +69,12 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   ),
   window: or(windowRule()),
   rate: or(nested<Rate>({ limit: whole(1), perMs: milliseconds })),
+  policies: or(
+    need(
+      'an array of functions that each make a policy',
+      (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'function'),
+    ),
+  ),
   startTimeout: or(milliseconds, DEFAULT_PATIENCE.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_PATIENCE.stopTimeout),
   idleTimeout: or(milliseconds, 10_000),

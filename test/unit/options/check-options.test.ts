@@ -45,6 +45,7 @@ const throwing = (name: string) =>
 const POOL_DEFAULTS = {
   size: { min: 4, max: 4 },
   spareWorkers: 16,
+  policies: undefined,
   concurrency: 1,
   queueCapacity: 1024,
   queueBytes: undefined,
@@ -130,6 +131,7 @@ describe('good options', () => {
     const given = {
       size: { min: 1, max: 2 },
       spareWorkers: 0,
+      policies: [() => ({})],
       concurrency: 2,
       queueCapacity: 1,
       queueBytes: 1,
@@ -237,7 +239,7 @@ const DELAY =
   'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
+  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, policies, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
 const SOLVE_NAMES =
   'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onOutcome, payload';
 
@@ -266,6 +268,7 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
       'size.max must be a whole number from 1: got Infinity',
     ],
     [{ size: { min: 1, maxx: 2 } }, 'size.maxx', 'unknown option "size.maxx": did you mean "size.max"?'],
+    [{ policies: 1 }, 'policies', 'policies must be an array of functions that each make a policy: got 1'],
     [{ spareWorkers: -1 }, 'spareWorkers', 'spareWorkers must be a whole number from 0: got -1'],
     [{ concurrency: 0 }, 'concurrency', 'concurrency must be a whole number from 1: got 0'],
     [

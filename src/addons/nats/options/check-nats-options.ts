@@ -91,7 +91,7 @@ const labels: Rule<string[]> = (given, option) => {
 };
 
 function controllerRules() {
-  const { batch, checkClones, grace, queueBytes, rate, stopTimeout, window } = poolRules({ size: 1 });
+  const { batch, checkClones, grace, policies, queueBytes, rate, stopTimeout, window } = poolRules({ size: 1 });
   return {
     connection,
     name: identifier,
@@ -100,7 +100,7 @@ function controllerRules() {
     ackWait: or(silenceTimeout, 10_000),
     hostTimeout: or(silenceTimeout, 3_000),
     shared: or(sharedRule()),
-    ...{ batch, checkClones, grace, queueBytes, rate, stopTimeout, window },
+    ...{ batch, checkClones, grace, policies, queueBytes, rate, stopTimeout, window },
   };
 }
 
@@ -121,7 +121,8 @@ const runRules = (): Rules<RunOptions> => ({
 const openRules = () => ({ maxQueue: or(whole(0)), ...routingRules() });
 
 function hostRules(defaults: { size: number } = { size: 1 }, allowedProtocols: readonly string[] = []) {
-  const { batch, grace, queueBytes, queueCapacity, rate, window, spareWorkers, ...ofWorkers } = poolRules(defaults);
+  const { batch, grace, queueBytes, queueCapacity, rate, policies, window, spareWorkers, ...ofWorkers } =
+    poolRules(defaults);
   return {
     connection,
     ...ofWorkers,

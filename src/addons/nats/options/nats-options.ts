@@ -21,7 +21,10 @@ export type WhenLeft = 'cancel' | 'keep';
 
 /** Options that `natsPool` and `openNatsPool` share: those of a pool that concern its tasks, and the way to its hosts. */
 export interface ControllerOptions<T = unknown>
-  extends Pick<PoolOptions<T>, 'batch' | 'checkClones' | 'grace' | 'queueBytes' | 'rate' | 'stopTimeout' | 'window'> {
+  extends Pick<
+    PoolOptions<T>,
+    'batch' | 'checkClones' | 'grace' | 'policies' | 'queueBytes' | 'rate' | 'stopTimeout' | 'window'
+  > {
   /** The NATS server. */
   readonly connection: NatsConnect;
   /** Name of the pool: up to 64 letters, digits and `-`. Hosts with this name serve it. */
@@ -75,7 +78,7 @@ export interface NatsPoolOptions<T, R, P = R>
 export interface ServeWorkersOptions<T = unknown, R = unknown>
   extends Omit<
     PoolOptions<T>,
-    'name' | 'batch' | 'grace' | 'queueCapacity' | 'queueBytes' | 'rate' | 'window' | 'spareWorkers'
+    'name' | 'batch' | 'grace' | 'queueCapacity' | 'queueBytes' | 'rate' | 'policies' | 'window' | 'spareWorkers'
   > {
   /** The NATS server. */
   readonly connection: NatsConnect;

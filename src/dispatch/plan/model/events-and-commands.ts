@@ -227,6 +227,8 @@ export type Command =
   | { readonly type: 'fail'; readonly feed: FeedId; readonly task: Task; readonly last: FailedAttempt }
   /** End the stream with an error, after the outcomes that came before. */
   | { readonly type: 'fatal'; readonly feed: FeedId; readonly error: unknown }
+  /** A policy cannot go on. */
+  | { readonly type: 'fail-pool'; readonly error: unknown }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
   /** Like `retry`, before the first attempt. */

@@ -1,6 +1,8 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { FeedId, LeaseId, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
+import { taskError } from '../../task-errors.js';
 import { apply } from '../events/apply.js';
+import { failForGood } from '../events/fail-attempt.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
@@ -8,7 +10,7 @@ import { lockKeys, retryDue } from '../model/keys-of-abandoned-tasks.js';
 import { serves } from '../model/lanes.js';
 import { abandonLeases, assignLeases, recordLeases, refundTasks, settleLeases } from '../model/leases.js';
 import type { OwnTask } from '../model/own-task.js';
-import { type Feed, type PlanState, sourceDemand, type WorkerLedger } from '../model/plan-state.js';
+import { type Feed, forgetMoving, type PlanState, sourceDemand, type WorkerLedger } from '../model/plan-state.js';
 import { nextAllowedAt, recordAssigned, remainingByRate } from '../model/rate-limiter.js';
 import { resultRoom } from '../model/result-room.js';
 import { updateWorkerTotals } from '../model/running-totals.js';
@@ -63,6 +65,22 @@ export class Control implements AssignControl {
       const { worker, value } = outcome;
       this.commands.push({ type: 'deliver', feed: feed.id, worker, tasks: [task], values: [value], times: 0 });
     }
+  }
+
+  fail(task: OwnTask, cause: unknown): boolean {
+    const feed = this.state.feeds.get(task.feed);
+    if (!feed || feed.unconsumed >= feed.resultCapacity || !feed.queue.remove(task)) return false;
+    markFeedChanged(this.state, feed);
+    forgetMoving(feed, task);
+    const last = { attempt: task.attempts + 1, error: taskError(task, cause), workerId: 0, ranMs: 0 };
+    task.attempts++;
+    task.history = [...(task.history ?? []), last];
+    failForGood(feed, task, last, this.commands);
+    return true;
+  }
+
+  failPool(error: unknown): void {
+    this.commands.push({ type: 'fail-pool', error });
   }
 
   cancel(task: Task, reason: unknown): void {

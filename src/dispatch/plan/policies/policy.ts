@@ -70,6 +70,10 @@ export interface PlanControl {
   parks(task: Task): boolean;
   /** Gives an outcome to a task that the policy has taken from its queue. A result needs room. */
   settle(task: Task, outcome: SharedOutcome): void;
+  /** Fails a task that waits in its queue, unless its consumer is too far behind. Returns whether it has. */
+  fail(task: Task, cause: unknown): boolean;
+  /** Ends the pool with an error, after this plan. */
+  failPool(error: unknown): void;
   /** Cancels a task in the next plan. */
   cancel(task: Task, reason: unknown): void;
   /** Makes a task of an ordered feed give way, and run again. It must have sent results. */

@@ -58,15 +58,16 @@ export function revoke(state: PlanState, victim: WorkerLedger, count: number, co
 export const earliest = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
 
-/** Schedules a wake-up for the time when the next task may be handed out or taken back, if one waits for that. */
+/** Schedules a wake-up for the time when the next task may be handed out or taken back, or a policy is due. */
 export function scheduleWakeUp(
   state: PlanState,
   recheckAt: number | undefined,
   isRateLimited: boolean,
+  dueAt: number | undefined,
   commands: Command[],
 ): void {
   const { rateLimiter } = state;
-  const at = rateLimiter && isRateLimited ? nextAllowedAt(rateLimiter) : recheckAt;
+  const at = earliest(dueAt, rateLimiter && isRateLimited ? nextAllowedAt(rateLimiter) : recheckAt);
   if (at === state.wakeAt) return;
   state.wakeAt = at;
   commands.push({ type: 'wake', at });
