@@ -26,9 +26,9 @@ const ADDONS = {
   testing: [],
   command: ['journal', 'nats', 'monitor'],
 };
-/** The add-ons that a pool loads by option, and the one folder of the core that names them. */
+/** The add-ons that a pool loads by option, and the table that names them: once for Node, once for pages. */
 const POLICIES = ['keys', 'windows', 'policies'].map((name) => `addons/${name}`);
-const TABLE = '^src/pool/addons/';
+const TABLE = '^src/pool/addons/(eager|lazy)-addons\\.ts$';
 const ENTRY_POINTS = '^src/(index|worker|testing|terminal|report|otel|plugin|journal|nats)\\.ts$';
 
 const rooms = (names) => `^src/(${names.join('|')})/`;
@@ -66,7 +66,7 @@ const floors = [
   ),
   {
     name: 'one-table-names-addons',
-    comment: 'In the core, only pool/addons/ names add-ons.',
+    comment: 'In the core, only the table in pool/addons/ names add-ons.',
     severity: 'error',
     from: { path: '^src/pool/', pathNot: TABLE },
     to: { path: '^src/addons/' },
@@ -178,6 +178,13 @@ module.exports = {
         path: '^src/crew/link/inline/',
         dependencyTypesNot: ['aliased', 'type-only'],
       },
+    },
+    {
+      name: 'addons-by-their-alias',
+      comment: "Import '#addons': a path would put all policies into every browser bundle.",
+      severity: 'error',
+      from: { path: '^src/', pathNot: '^src/pool/extension' },
+      to: { path: TABLE, dependencyTypesNot: ['aliased', 'type-only'] },
     },
     {
       name: 'no-orphans',

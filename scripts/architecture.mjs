@@ -36,6 +36,7 @@ const alias = {
   '#platform': resolve('src/platform/node/node-main.ts'),
   '#worker-platform': resolve('src/platform/node/node-worker.ts'),
   '#node-option-rules': resolve('src/pool/options/node-option-rules.ts'),
+  '#addons': resolve('src/pool/addons/eager-addons.ts'),
   '#inline': resolve('src/crew/link/inline/eager-inline.ts'),
   '#opentelemetry': resolve('src/addons/monitor/otel/installed-api.ts'),
   '#nats-client': resolve('src/addons/nats/client/installed-client.ts'),

@@ -1,6 +1,7 @@
 import { IdMap } from '../base/collections/id-map.js';
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
+import { isThenable } from '../base/interop/is-thenable.js';
 import { estimateBytes } from '../base/serialization/estimate-bytes.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
@@ -10,6 +11,7 @@ import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
 import { HeldWorkers } from './held-workers.js';
+import { type Loaded, LoadingPolicies } from './loading-policies.js';
 import type { Command, PlanEvent, PlanNote } from './plan/model/events-and-commands.js';
 import { leasesByTag, taskOf } from './plan/model/leases.js';
 import { isLimitedByBytes } from './plan/model/look-ahead.js';
@@ -17,7 +19,7 @@ import type { FeedConfig, PlanConfig, PlanView } from './plan/model/plan-state.j
 import { hasAbandoned, hasLeases, isQuiet } from './plan/model/running-totals.js';
 import { Planner } from './plan/planner.js';
 import { leasesJoinedTo } from './plan/policies/joint-leases.js';
-import type { PolicyNote } from './plan/policies/policy.js';
+import type { Policy, PolicyNote } from './plan/policies/policy.js';
 import { RetryTimers } from './retry-timers.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
 import { TimeoutMonitor, type TimeoutMonitorConfig } from './timeout-monitor.js';
@@ -33,7 +35,7 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
   setHeldWorkers?(count: number, isStarving: boolean): boolean;
   warn?(message: string): void;
-  /** Called if a policy cannot go on. */
+  /** Called if a policy cannot go on, or cannot be loaded. It must cancel all feeds. */
   failed?(error: unknown): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
   changed(): void;
@@ -47,6 +49,7 @@ export class Dispatcher {
   private readonly feeds = new IdMap<FeedPorts>();
   private events: PlanEvent[] = [];
   private busy = false;
+  private loading: LoadingPolicies | undefined;
   private readonly held = new HeldWorkers();
   /** The user was told that the pool is held, and a worker still is. */
   private hasWarned = false;
@@ -82,7 +85,7 @@ export class Dispatcher {
 
   /** True if no event is pending, every task has its outcome and no source can deliver more. */
   get isQuiet(): boolean {
-    return this.events.length === 0 && isQuiet(this.state);
+    return this.events.length === 0 && !this.loading?.events.length && isQuiet(this.state);
   }
 
   /** True if a worker still holds an abandoned lease, for example that of a cancelled task. */
@@ -111,8 +114,16 @@ export class Dispatcher {
    * Processes an event. Events that arise while commands are executed are queued, and processed together afterwards.
    */
   apply(event: PlanEvent): void {
+    if (this.loading?.keeps(event, this.state)) return;
     this.events.push(event);
     this.flush();
+  }
+
+  /** Adds a policy. Until one that is being loaded is there, new feeds and calls wait. */
+  addPolicy(policy: Policy | PromiseLike<Policy>): void {
+    if (!this.loading && !isThenable(policy)) return this.record({ type: 'policy-added', policy });
+    this.loading ??= new LoadingPolicies((loaded) => this.endLoading(loaded));
+    this.loading.add(policy);
   }
 
   /** Processes an event that calls for no decision, at once. */
@@ -132,6 +143,26 @@ export class Dispatcher {
     this.flush();
   }
 
+  private endLoading(loaded: Loaded): void {
+    const loading = this.loading as LoadingPolicies;
+    this.loading = undefined;
+    this.together(() => {
+      if ('error' in loaded) {
+        // The tasks that have waited are cancelled in the plan that queues them.
+        this.events = this.events.concat(loading.events);
+        return this.config.failed?.(loaded.error);
+      }
+      for (const policy of loaded.policies) this.addPolicy(policy);
+      // New events wait behind this one, until all earlier ones are processed.
+      this.apply({ type: 'woken' });
+      for (const events of loading.rounds()) this.planAndCarryOut(events);
+    });
+  }
+
+  private planAndCarryOut(events: readonly PlanEvent[]): void {
+    for (const command of this.planner.plan(this.now(), events)) this.carryOut(command);
+  }
+
   /** Processes the events that wait. */
   private flush(): void {
     if (this.busy || this.events.length === 0) return;
@@ -140,7 +171,7 @@ export class Dispatcher {
       while (this.events.length > 0) {
         const { events } = this;
         this.events = [];
-        for (const command of this.planner.plan(this.now(), events)) this.carryOut(command);
+        this.planAndCarryOut(events);
       }
     } finally {
       this.busy = false;

@@ -3,7 +3,7 @@ import type { LinkFault } from '../../base/contract/link-fault.js';
 import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
 import { callable, checkAll, or } from '../../platform/option-rules.js';
-import { checkHooks, inlineLinks, selectSolver, windowSolver } from '../../pool/extension.js';
+import { ADDONS, checkHooks, inlineLinks, selectSolver, takeAddonsFrom, windowSolver } from '../../pool/extension.js';
 import { linkFaults } from './check-link-faults.js';
 
 /** Options of `inlineWorker`. */
@@ -77,6 +77,8 @@ export function inlineBatchWorker<T, R>(
 function runInline<M extends { readonly hooks: SolverHooks }>(module: M, options: InlineWorkerOptions | undefined): M {
   checkHooks(module.hooks, 'hooks');
   const { faults } = checkAll(options, { faults: or(linkFaults) });
+  // Virtual time cannot wait until an add-on is loaded.
+  takeAddonsFrom(ADDONS);
   // Brings its own links, so that the pool does not have to load them first, as it must for a bare function.
   return { ...module, links: inlineLinks, ...(faults && { faults }) };
 }

@@ -1,8 +1,8 @@
-import { KeyPolicy } from '../../addons/keys/key-policy.js';
-import { UserPolicies } from '../../addons/policies/user-policies.js';
-import { WindowPolicy } from '../../addons/windows/window-policy.js';
+import { ADDONS } from '#addons';
 import type { SolverOffer } from '../../base/contract/solver.js';
 import type { QueueKind } from '../../base/contract/task-queue.js';
+import { RearguardError } from '../../base/errors/error-classes.js';
+import { isThenable } from '../../base/interop/is-thenable.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { Policy } from '../../dispatch/plan/policies/policy.js';
 import { makeQueue } from '../../dispatch/queue/make-queue.js';
@@ -11,7 +11,15 @@ import type { CheckedPoolOptions } from '../options/check-options.js';
 import { routingOf } from '../options/routing-option-rules.js';
 import { windowMismatch } from '../options/window-option-rules.js';
 import type { FeedQueue, Intake } from '../pool-types.js';
+import type { AddonTable } from './eager-addons.js';
 import { windowIntake } from './window-intake.js';
+
+let table = ADDONS;
+
+/** Lets all pools from now on take their add-ons from this table. */
+export function takeAddonsFrom(other: AddonTable): void {
+  table = other;
+}
 
 /** Knows which option needs which add-on, and gives a pool their policies when they are first needed. */
 export class PoolAddons {
@@ -27,13 +35,17 @@ export class PoolAddons {
     const { window, policies } = options;
     this.intake = window && windowIntake(window);
     // The queue of the first policy is around those of all others.
-    if (window) this.add(new WindowPolicy(window));
-    if (policies?.length) this.add(new UserPolicies(policies.map((make) => make())));
+    if (window) this.add('window', table.windows(), (Windows) => new Windows(window));
+    const own = policies?.map((make) => make());
+    if (own?.length) this.add('policies', table.policies(), (Policies) => new Policies(own));
   }
 
   /** Returns the queue of a feed that is about to open. */
   queueOf(queueKind: QueueKind): FeedQueue {
-    if ((queueKind.keyed || queueKind.routing) && !this.hasKeys) this.useKeys(new KeyPolicy());
+    if ((queueKind.keyed || queueKind.routing) && !this.hasKeys) {
+      this.hasKeys = true;
+      this.add('key, affinity or id', table.keys(), (Keys) => new Keys());
+    }
     return { queue: makeQueue(queueKind), queueKind };
   }
 
@@ -45,7 +57,7 @@ export class PoolAddons {
   /** Sets the policy for keys, affinity and ids, before any task has one. */
   useKeys(policy: Policy): void {
     this.hasKeys = true;
-    this.add(policy);
+    this.dispatcher.addPolicy(policy);
   }
 
   /** Returns the error of a pool whose options do not fit what its workers offer. */
@@ -54,7 +66,11 @@ export class PoolAddons {
     return (offer === 'batch') === (window !== undefined) ? undefined : windowMismatch(window);
   }
 
-  private add(policy: Policy): void {
-    this.dispatcher.record({ type: 'policy-added', policy });
+  private add<Addon>(option: string, addon: Addon | Promise<Addon>, make: (addon: Addon) => Policy): void {
+    if (!isThenable(addon)) return this.dispatcher.addPolicy(make(addon));
+    const notLoaded = (cause: unknown): never => {
+      throw new RearguardError(`the code for the option ${option} could not be loaded`, { cause });
+    };
+    this.dispatcher.addPolicy((addon as Promise<Addon>).then(make, notLoaded));
   }
 }
