@@ -37,6 +37,7 @@ const alias = {
   '#worker-platform': resolve('src/platform/node/node-worker.ts'),
   '#node-option-rules': resolve('src/pool/options/node-option-rules.ts'),
   '#option-hints': resolve('src/pool/options/option-hints.ts'),
+  '#addons': resolve('src/pool/addons/eager-addons.ts'),
   '#inline': resolve('src/crew/link/inline/eager-inline.ts'),
   '#opentelemetry': resolve('src/addons/monitor/otel/installed-api.ts'),
   '#nats-client': resolve('src/addons/nats/client/installed-client.ts'),
@@ -63,8 +64,10 @@ process.exitCode = complaints.length === 0 ? 0 : 1;
 /** Reports import cycles: a folder that cannot be placed above all folders it imports from is in a cycle or depends on one. */
 function checkCircles(arrows) {
   const below = new Map();
-  for (const pair of arrows.keys()) {
+  for (const [pair, isCode] of arrows) {
     const [from, to] = pair.split(' ');
+    // The pool loads policies, and they know its types.
+    if (!isCode && to === 'pool' && arrows.has(`pool ${from}`)) continue;
     below.set(from, [...(below.get(from) ?? []), to]);
   }
   const placed = new Set();

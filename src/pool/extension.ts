@@ -10,30 +10,29 @@ export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
 export { DeadlineTimer } from '../dispatch/deadline-timer.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
 export { ObserverHub } from '../dispatch/observer-hub.js';
-export { markFeedChanged } from '../dispatch/plan/model/change-tracking.js';
-export { retryDue } from '../dispatch/plan/model/keys-of-abandoned-tasks.js';
+export type { PlanEvent } from '../dispatch/plan/model/events-and-commands.js';
+export type { FeedConfig } from '../dispatch/plan/model/feed.js';
 export { serves } from '../dispatch/plan/model/lanes.js';
 export { taskOf } from '../dispatch/plan/model/leases.js';
-export type { Feed, Gate, PlanState } from '../dispatch/plan/model/plan-state.js';
+export type { PlanView } from '../dispatch/plan/model/plan-state.js';
 export { MAX_CREDIT } from '../dispatch/plan/model/result-room.js';
+export type { FeedView, WorkerView } from '../dispatch/plan/model/view.js';
 export {
   ABANDONED,
   type Abandonment,
-  newWorkerLedger,
-  type WorkerLedger,
 } from '../dispatch/plan/model/worker-ledger.js';
-export { NO_KEY } from '../dispatch/queue/key-and-priority.js';
-export { type DuplicateQueue, Duplicates, type SharedOutcome } from '../dispatch/queue/routing/duplicates.js';
-export { newRouter } from '../dispatch/queue/routing/router.js';
+export type { AssignControl, Assigner, JointLease, PlanControl, Policy } from '../dispatch/plan/policies/policy.js';
 export { retryAfter } from '../dispatch/retry-policy.js';
 export { taskError, timeoutError } from '../dispatch/task-errors.js';
-export { scanTimeouts } from '../dispatch/timeout-scan.js';
+export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/timeout-scan.js';
 export { PoolMembership } from '../quorum/pool-members.js';
 export type { MemberHandle } from '../quorum/quorum-members.js';
 export { makeSink, type ResultConsumer } from '../results/make-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { selectSolver } from '../worker/select-solver.js';
 export { windowSolver } from '../worker/window-solver.js';
+export { ADDONS } from './addons/eager-addons.js';
+export { takeAddonsFrom } from './addons/pool-addons.js';
 export { drainOnSignals } from './api/drain-on-signals.js';
 export type { NamedPool } from './api/named-pool.js';
 export { Pool } from './api/pool.js';

@@ -5,14 +5,14 @@ import type { Rerun } from '../base/contract/pool-options.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { OpenSource } from '../base/contract/source.js';
-import type { KeyAndPriority, Task } from '../base/contract/task.js';
+import type { Inherited, KeyAndPriority, Task } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { Outlet } from '../base/interop/pause.js';
 import type { Crew } from '../crew/crew.js';
+import type { FeedConfig } from '../dispatch/plan/model/feed.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
-import type { CheckedWindow } from './options/window-option-rules.js';
 
 /**
  * How a feed ended. `undefined`: every task has its outcome, and the consumer has received all of them. `isOrderly`:
@@ -35,7 +35,7 @@ export interface FeedRequest {
   /** See `Stage.sizeOf`. */
   readonly sizeOf?: ((value: unknown) => number) | undefined;
   /** See `FeedConfig.adopt`. */
-  readonly adopt?: ((task: Task) => void) | undefined;
+  readonly adopt?: ((task: Task) => Inherited | undefined) | undefined;
   /** Where later stages pause the results. Absent if they are not emitted by an Observable. */
   readonly outlet?: Outlet | undefined;
   /** Present if the results are iterated over. */
@@ -91,11 +91,13 @@ export interface PoolCrew
   describe?(status: PoolStatus): PoolStatus;
 }
 
-/** Prepares streams and calls for a pool with windows. */
-export interface WindowIntake {
-  readonly options: CheckedWindow;
+/** The queue of a feed, and what policies must know to give it another. */
+export type FeedQueue = Pick<FeedConfig, 'queue' | 'queueKind'>;
+
+/** Prepares streams and calls for the policies of a pool. */
+export interface Intake {
   stream(request: FeedRequest): FeedRequest;
-  /** Throws what `by` throws, and an `OptionError` for an option that cannot be used with windows. */
+  /** Throws what an option of the pool throws, and an `OptionError` for an option of the call that does not fit. */
   call(value: unknown, call: Call): Call;
   readonly childrenOfCall: FeedRequest['marks'];
 }

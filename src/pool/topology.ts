@@ -5,17 +5,15 @@ import type { OpenLink } from '../crew/link/link.js';
 import type { StartTimer } from '../crew/timers.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
-import { makeQueue } from '../dispatch/queue/make-queue.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import { PoolMembership } from '../quorum/pool-members.js';
 import { promiseSink } from '../results/promise-sink.js';
+import { PoolAddons } from './addons/pool-addons.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
-import { routingOf } from './options/routing-option-rules.js';
 import { capacityOf } from './options/window-option-rules.js';
 import { PoolEngine, type StageEvents } from './pool-engine.js';
 import type { PoolCore, PoolCrew } from './pool-types.js';
-import { windowIntake } from './window-intake.js';
 
 /** Wraps a kind of timer so that it does not count time in which this thread was blocked. */
 const withFairClock =
@@ -62,7 +60,7 @@ export function assemblePool(
   const remote = open ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine';
   const after = (ms: number, work: () => void) => clock.schedule(work, ms);
   const capacity = capacityOf(options);
-  const config = { window: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later, after };
+  const config = { maxUnsettled: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later, after };
   return new PoolEngine({ ...config, remote, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
     const membership = new PoolMembership();
     const crew = crewOf(core);
@@ -84,6 +82,7 @@ export function assemblePool(
       setHeldWorkers: (count, isStarving) =>
         crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
       warn,
+      failed: (error) => core.failAll(error),
       changed: () => core.changed(),
     });
     open?.logs?.connect(core.logs$, watch);
@@ -97,9 +96,7 @@ export function assemblePool(
       calls,
       observers: watch,
       warn,
-      queue: makeQueue,
-      callRouting: routingOf(options),
-      windows: options.window && windowIntake(options.window),
+      addons: new PoolAddons(options, dispatcher),
     };
   });
 }

@@ -71,6 +71,12 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   ),
   window: or(windowRule()),
   rate: rateRule,
+  policies: or(
+    need(
+      'an array of functions that each make a policy',
+      (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'function'),
+    ),
+  ),
   startTimeout: or(milliseconds, DEFAULT_PATIENCE.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_PATIENCE.stopTimeout),
   idleTimeout: or(milliseconds, 10_000),

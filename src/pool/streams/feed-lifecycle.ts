@@ -3,7 +3,7 @@ import { warn } from '#platform';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
-import type { QueueKind, TaskQueue } from '../../base/contract/task-queue.js';
+import type { QueueKind } from '../../base/contract/task-queue.js';
 import { asSourceError } from '../../base/errors/as-source-error.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { StreamCounts } from '../../base/errors/error-classes.js';
@@ -14,7 +14,7 @@ import type { PoolMembership } from '../../quorum/pool-members.js';
 import type { MemberHandle } from '../../quorum/quorum-members.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
 import { NO_SOURCE } from '../calls/run-calls.js';
-import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
+import type { Ending, FeedHandle, FeedQueue, FeedRequest } from '../pool-types.js';
 import { ReuseWatch } from '../reused-task-warning.js';
 import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
 import { OutcomeRelay } from './outcome-relay.js';
@@ -24,10 +24,10 @@ export interface FeedPool extends ByteLimitOptions {
   readonly dispatcher: Dispatcher;
   readonly membership: PoolMembership;
   /** Maximum number of unsettled tasks that a feed requests from its source. */
-  readonly window: number;
+  readonly maxUnsettled: number;
   /** Limits for schedulers that run in threads of their own. */
   readonly patience: SourceStartOptions;
-  queue(kind: QueueKind): TaskQueue;
+  queue(kind: QueueKind): FeedQueue;
   now(): number;
   /** Runs `work` after so many milliseconds. */
   after(ms: number, work: () => void): Subscription;
@@ -332,10 +332,10 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
       {
         id,
         solver: request.solver,
-        queue: pool.queue(request.queue),
-        window: pool.window,
+        ...pool.queue(request.queue),
+        maxUnsettled: pool.maxUnsettled,
         growsWithSlots: request.growsWithSlots,
-        adopt: reuse ? (task) => reuse.queued(task) : request.adopt,
+        adopt: reuse ? (task) => void reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,
         resultBytes: request.resultBytes,

@@ -2,9 +2,14 @@ import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { type PlanState, unsettled } from '../../../src/dispatch/plan/model/plan-state.js';
 import { must } from './broken.js';
+import { keysOf, permitGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 
 export type Fate = 'done' | 'failed' | 'cancelled';
+
+/** Returns the failed attempts of a task that its feed has seen. */
+export const countedAttempts = ({ history = [], value }: Task): number =>
+  history.length - Number((value as TaskScript).isInherited === true);
 
 /** Records what the commands so far amount to, apart from the ledger, so that the two can be compared. Indexed by task id. */
 export class Books {
@@ -57,7 +62,7 @@ export class Books {
           () => command.task.id,
         );
         must(
-          command.task.history?.length === command.task.attempts,
+          command.task.history?.length === command.task.attempts || (command.task.value as TaskScript).isTiny === true,
           'a failed task knows all its attempts',
           () => command.task.id,
         );
@@ -80,10 +85,14 @@ export class Books {
       id,
       count,
     }));
-    must(feed.credits + unsettled(feed) === feed.window, 'no more is asked for than there is room for', () => ({
-      id,
-      count,
-    }));
+    must(
+      feed.credits + unsettled(feed) + feed.untold === feed.maxUnsettled,
+      'no more is asked for than there is room for',
+      () => ({
+        id,
+        count,
+      }),
+    );
   }
 
   private lease(state: PlanState, { worker, feed, first, tasks }: Command & { type: 'lease' }): void {
@@ -96,9 +105,9 @@ export class Books {
       .slice(0, first + tasks.length - ledger.firstOpenLease)
       .filter((entry) => entry !== undefined);
     const mayWait =
-      !state.rateWindow && ledger.abandoned.size === 0 && (state.canSeeRunning || tasks[0]?.timeout === undefined);
+      !state.rateLimiter && ledger.abandoned.size === 0 && (state.canSeeRunning || tasks[0]?.timeout === undefined);
     must(
-      state.windows !== undefined || mayWait || ahead.length <= state.concurrency,
+      state.assigner !== undefined || mayWait || ahead.length <= state.concurrency,
       'nothing waits behind what was abandoned, nor with a limit that nobody could count, nor where its begin is counted',
       () => ({ worker, first, ahead: ahead.length }),
     );
@@ -106,7 +115,7 @@ export class Books {
       const entry = ledger.openLeases[first + i - ledger.firstOpenLease];
       must(entry === task, 'a lease is in the ledger', () => [worker, first + i]);
       must(
-        (task.feed === feed || !!state.windows) && !this.over[task.feed],
+        (task.feed === feed || !!state.assigner) && !this.over[task.feed],
         'a lease is of a feed that is on',
         () => task.id,
       );
@@ -119,7 +128,7 @@ export class Books {
       this.scripts[task.id] = task.value as TaskScript;
       if (this.begun[task.id]) return;
       const latest = this.latest[feed] ?? -1;
-      const mayOvertake = !!state.windows || state.feeds.get(feed)?.routed !== undefined;
+      const mayOvertake = !!state.assigner || keysOf(state)?.queues.has(feed) || !!permitGateOf(state);
       must(mayOvertake || task.id > latest, 'first attempts are handed out in pull order', () => ({
         task: task.id,
         after: latest,
@@ -130,11 +139,11 @@ export class Books {
     });
   }
 
-  private keepRate({ rateWindow, now }: PlanState, count: number): void {
-    if (!rateWindow) return;
+  private keepRate({ rateLimiter, now }: PlanState, count: number): void {
+    if (!rateLimiter) return;
     for (let i = 0; i < count; i++) this.handOuts.push(now);
-    const lately = this.handOuts.filter((at) => at + rateWindow.perMs > now).length;
-    must(lately <= rateWindow.limit, 'no more is handed out in a time than may be', () => this.handOuts);
+    const lately = this.handOuts.filter((at) => at + rateLimiter.perMs > now).length;
+    must(lately <= rateLimiter.limit, 'no more is handed out in a time than may be', () => this.handOuts);
   }
 
   private settle(task: Task, fate: Fate, feed: number): void {
@@ -143,7 +152,8 @@ export class Books {
     for (let id = this.fates.length; id < task.id; id++) this.fates[id] = undefined;
     this.fates[task.id] = fate;
     // A duplicate has the attempts of its leader.
-    if (this.begun[task.id]) this.repeats[feed] = (this.repeats[feed] ?? 0) + task.attempts - Number(fate === 'failed');
+    if (this.begun[task.id])
+      this.repeats[feed] = (this.repeats[feed] ?? 0) + countedAttempts(task) - Number(fate === 'failed');
     this.scripts[task.id] = task.value as TaskScript;
   }
 }

@@ -1,3 +1,6 @@
+import type { Entry } from '../../../src/addons/keys/entry.js';
+import { RoutingQueue } from '../../../src/addons/keys/routing-queue.js';
+import { WindowQueue } from '../../../src/addons/windows/window-queue.js';
 import { IdMap } from '../../../src/base/collections/id-map.js';
 import { ReusableList } from '../../../src/base/collections/reusable-list.js';
 import type { Task } from '../../../src/base/contract/task.js';
@@ -5,9 +8,6 @@ import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
 import { ABANDONED, type Feed, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { newResultOrder, type ResultOrder } from '../../../src/dispatch/plan/model/result-order.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
-import type { Entry } from '../../../src/dispatch/queue/routing/entry.js';
-import { RoutingQueue } from '../../../src/dispatch/queue/routing/routing-queue.js';
-import { WindowQueue } from '../../../src/dispatch/queue/windows/window-queue.js';
 import { deepCopy } from './deep-copy.js';
 
 /** All that a routing queue knows about tasks, in the order in which they came. */
@@ -35,7 +35,7 @@ export function tasksIn(queue: TaskQueue): { lane: readonly Task[]; waiting: rea
  * the copy as well. Finished attempts are shared: they are replaced, never changed.
  */
 export function copyPlan(state: PlanState): PlanState {
-  if (state.router || state.windows) return deepCopy(state);
+  if (state.control) return deepCopy(state);
   const copies = new Map<Task, Task>();
   const copyTask = (task: Task): Task => {
     const known = copies.get(task);
@@ -86,13 +86,14 @@ export function copyPlan(state: PlanState): PlanState {
     const feed = feeds.get(state.unranked.at(at).id);
     if (feed) unranked.add(feed);
   }
-  const pace = state.rateWindow && {
-    ...state.rateWindow,
-    recent: state.rateWindow.recent.map((each) => ({ ...each })),
+  const pace = state.rateLimiter && {
+    ...state.rateLimiter,
+    recent: state.rateLimiter.recent.map((each) => ({ ...each })),
   };
   return {
     ...state,
-    rateWindow: pace,
+    policies: [],
+    rateLimiter: pace,
     workers,
     feeds,
     closedFeedCounts: { ...state.closedFeedCounts },

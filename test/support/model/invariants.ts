@@ -1,5 +1,6 @@
 import type { Task } from '../../../src/base/contract/task.js';
 import { WorkerLostError } from '../../../src/base/errors/error-classes.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import { isHead } from '../../../src/dispatch/plan/model/advance-ordered-head.js';
 import {
   ABANDONED,
@@ -9,15 +10,16 @@ import {
 } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-room.js';
 import { nextReadyTask } from '../../../src/dispatch/plan/rules/ready-tasks.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
 import { must } from './broken.js';
 import { tasksIn, tasksOf } from './copy-plan.js';
+import { keysOf, permitGateOf, shutGateOf } from './policies.js';
+import type { TaskScript } from './script.js';
 
 /** Checks everything that must hold of the ledger after every event. */
 export function checkPlan(state: PlanState): void {
   const held = new Map<number, number>();
   for (const worker of state.workers.values())
-    checkWorker(worker, held, state.windows?.leased.get(worker.id)?.length ?? worker.unanswered);
+    checkWorker(worker, held, state.assigner?.jointLeases(worker.id).length ?? worker.unanswered);
   for (const feed of state.feeds.values()) {
     checkCounts(feed);
     checkOrder(feed);
@@ -36,7 +38,7 @@ export function checkPlan(state: PlanState): void {
     must(feed.sourceOpen || unsettled > 0, 'a feed is over once nothing of it is left', () => feed.id);
   }
   must(held.size === 0, 'no lease of a feed that is over is open', () => [...held]);
-  if (!state.windows) checkLiveness(state);
+  if (!state.assigner && !shutGateOf(state) && !permitGateOf(state)) checkLiveness(state);
   checkPast(state);
 }
 
@@ -83,10 +85,11 @@ const tasksOfFeed = ({ queue, waitingRetry }: Feed): Task[] => {
   return [...lane, ...waiting, ...waitingRetry];
 };
 
-function checkAttempts({ id, attempts, losses, history = [] }: Task): void {
+function checkAttempts({ id, attempts, losses, value, history = [] }: Task): void {
+  const charged = (value as TaskScript).isTiny ? attempts - history.length : 0;
   const lost = history.filter(({ error }) => error instanceof WorkerLostError).length;
   must(
-    attempts === history.length && losses === lost,
+    attempts === history.length + charged && losses === lost + charged,
     'attempts are errors, time-outs and losses, and all are remembered',
     () => ({ id, attempts, losses, remembered: history.length, lost }),
   );
@@ -154,7 +157,7 @@ function checkAccount({ id, inFlight, chargedMs, estimatedInFlightMs, unmeasured
 function checkBounds(feed: Feed): void {
   const {
     credits,
-    window,
+    maxUnsettled,
     sourceOpen,
     resultCapacity,
     inFlight,
@@ -166,13 +169,17 @@ function checkBounds(feed: Feed): void {
   } = feed;
   const unsettled = feed.queue.size + inFlight + waitingRetry.size;
   const settled = pulled + enqueued - unsettled;
-  const facts = () => ({ feed: feed.id, credits, window, pulled, enqueued, settled, sourceOpen });
+  const facts = () => ({ feed: feed.id, credits, maxUnsettled, pulled, enqueued, settled, sourceOpen });
   must(Number.isInteger(credits) && credits >= 0, 'credits are not negative', facts);
   must(sourceOpen || credits === 0, 'a closed source has no credit', facts);
-  must(pulled + credits - settled <= window, 'pulled − settled ≤ window, with every credit used', facts);
+  must(pulled + credits - settled <= maxUnsettled, 'pulled − settled ≤ maxUnsettled, with every credit used', facts);
   // Children take no credit, so they may exceed the window. Without children, both bounds are the same.
-  must(!sourceOpen || draining || credits + unsettled >= window, 'every credit that there is room for is given', facts);
-  must(enqueued > 0 || credits + unsettled <= window, 'credits ≤ window − unsettled', facts);
+  must(
+    !sourceOpen || draining || credits + unsettled + feed.untold >= maxUnsettled,
+    'every credit that there is room for is given',
+    facts,
+  );
+  must(enqueued > 0 || credits + unsettled <= maxUnsettled, 'credits ≤ maxUnsettled − unsettled', facts);
   const places = inFlight + feed.outstandingResultCredit + unconsumed + keptPlaces(feed);
   must(places <= resultCapacity, 'results have room before they exist, and keep it', () => ({
     feed: feed.id,
@@ -234,16 +241,16 @@ function checkLiveness(state: PlanState): void {
     if (feed.isCoalescing) return waitsInVain(state, feed);
     return nextReadyTask(feed, Math.max(0, freePlaces(feed))) !== undefined;
   });
-  const isHeldUp = waiting.length > 0 && !state.paused && state.rateWindow?.count === state.rateWindow?.limit;
+  const isHeldUp = waiting.length > 0 && !state.paused && state.rateLimiter?.count === state.rateLimiter?.limit;
   must(
-    !state.rateWindow ||
-      state.router?.timers.least !== undefined ||
+    !state.rateLimiter ||
+      keysOf(state)?.timers.least !== undefined ||
       (state.wakeAt !== undefined) === isHeldUp ||
       [...state.feeds.values()].some((feed) => feed.isCoalescing),
     'the pool is woken when it may hand out again, if somebody waits for that',
-    () => ({ wakeAt: state.wakeAt, pace: state.rateWindow, waiting: waiting.length }),
+    () => ({ wakeAt: state.wakeAt, pace: state.rateLimiter, waiting: waiting.length }),
   );
-  if (waiting.length === 0 || state.paused || (state.rateWindow && isHeldUp)) return;
+  if (waiting.length === 0 || state.paused || (state.rateLimiter && isHeldUp)) return;
   const suspects = waiting.some((feed) =>
     [1, freePlaces(feed)].some((room) => feed.queue.peek(Math.max(0, room))?.suspect),
   );

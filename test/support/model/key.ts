@@ -3,6 +3,7 @@ import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import type { Books } from './books.js';
 import { tasksIn } from './copy-plan.js';
+import { keysOf, permitGateOf, shutGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 import { keyOfWindows } from './window-model.js';
 import type { Answer, Held, WorkerModel } from './worker-model.js';
@@ -46,15 +47,16 @@ export function keyOf(world: World): string {
   if (echo) key += `echo${echo.worker}:${echo.frame.answers.map(({ lease }) => lease).join()}`;
   for (const feed of feeds) {
     const { phase, delivered, credits, source, member, backlog, isOver, cut, cancelsLeft, taken, script } = feed;
-    key += `#${letter(phase)}${letter(source)}${letter(member)}${when(isOver, 'o')}${when(cut, 'c')}${delivered},${credits},${backlog},${cancelsLeft}`;
+    key += `#${letter(phase)}${letter(source)}${letter(member)}${when(isOver, 'o')}${when(cut, 'c')}${delivered},${credits},${backlog},${feed.untold},${cancelsLeft}`;
     for (const [seq, { count, isOver }] of feed.early) key += `${when(isOver, 'o')}${seq - feed.turn}x${count}`;
     if (Number.isFinite(script.cancelsAfter)) key += `,${taken}`;
   }
   for (const worker of workers) key += keyOfWorker(worker, plan.workers.get(worker.id)?.firstOpenLease ?? 0, rank);
   for (const { id, worker, next, failures, waiting } of crew.slots)
     key += `@${id}${worker ?? '-'},${next ?? '-'}${failures}${when(waiting, 'w')}`;
-  if (plan.router) key += world.routing.keyOf(plan);
-  if (plan.windows) key += keyOfWindows(plan);
+  if (keysOf(plan)) key += world.routing.keyOf(plan);
+  if (plan.assigner) key += keyOfWindows(plan);
+  if (plan.control) key += `${when(!!shutGateOf(plan), 'G')}${permitGateOf(plan)?.asked.toSorted()}`;
   for (const task of timers) key += `t${rank[task]}`;
   return key;
 }
@@ -80,10 +82,10 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     const begun = books.begun[id] ? '' : id > (books.latest[feed] ?? -1) ? 'n' : 'v';
     return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${begun}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
   };
-  const { rateWindow, now, wakeAt, reviewAt } = state;
+  const { rateLimiter, now, wakeAt, reviewAt } = state;
   const ahead = (at: number): string => (at - now).toFixed(3);
   let key = when(state.paused, 'z');
-  if (rateWindow) key += rateWindow.recent.map(({ at, count }) => `${ahead(at)}x${count}`).join();
+  if (rateLimiter) key += rateLimiter.recent.map(({ at, count }) => `${ahead(at)}x${count}`).join();
   if (wakeAt !== undefined) key += `~${ahead(wakeAt)}`;
   if (reviewAt !== undefined) key += `^${ahead(reviewAt)}`;
   for (const {

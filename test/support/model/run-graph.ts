@@ -1,5 +1,5 @@
 import type { KeyAndPriority, Task } from '../../../src/base/contract/task.js';
-import { NO_KEY } from '../../../src/dispatch/queue/key-and-priority.js';
+import { NO_KEY } from '../../../src/base/task-marks.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 import { checkPoolOptions } from '../../../src/pool/options/check-options.js';
 import type { Ending, PoolCore } from '../../../src/pool/pool-types.js';
@@ -92,8 +92,8 @@ export async function runGraph(plan: GraphPlan, random: Random): Promise<GraphRe
     must(pulled + enqueued === queued + inFlight + waitingRetry + done + failed + cancelled, 'conservation');
   });
   const source = tinySource(plan.nodes, plan.pace, random);
-  const window = queueCapacity + size.max * concurrency;
-  const outcomes = await openStream(core, plan, { random, must, source, window, resultCapacity });
+  const maxUnsettled = queueCapacity + size.max * concurrency;
+  const outcomes = await openStream(core, plan, { random, must, source, maxUnsettled, resultCapacity });
   const farewell = await new Promise<Ending>((resolve) => core.close(resolve));
   clock.stop();
   watching.unsubscribe();
@@ -115,7 +115,7 @@ interface Around {
   readonly random: Random;
   readonly must: (holds: boolean, invariant: string) => void;
   readonly source: TinySource;
-  readonly window: number;
+  readonly maxUnsettled: number;
   readonly resultCapacity: number;
 }
 
@@ -137,7 +137,7 @@ function openStream(core: PoolCore, plan: GraphPlan, around: Around): Promise<Ou
         around.source.open({
           next(nodes) {
             const settled = [...tasks.values()].filter(({ value }) => (value as Node).isRoot).length;
-            around.must(around.source.taken - settled <= around.window, 'pulled − settled ≤ window');
+            around.must(around.source.taken - settled <= around.maxUnsettled, 'pulled − settled ≤ maxUnsettled');
             sink.next(nodes);
           },
           end: () => sink.end(),

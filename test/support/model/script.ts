@@ -22,13 +22,19 @@ export interface TaskScript {
   readonly results: number | undefined;
   /** Its key, affinity, id and priority, if its feed has `routing`. */
   readonly marks?: Partial<Marks>;
+  /** In a batch, it loses an attempt with its worker and becomes no suspect, as on a lost host. */
+  readonly isTiny?: boolean;
+  /** An earlier controller has made an attempt, which failed. */
+  readonly isInherited?: boolean;
+  /** It is parked once, until its permit comes. */
+  readonly needsPermit?: boolean;
 }
 
 /** One stream of tasks. */
 export interface FeedScript {
   readonly tasks: readonly TaskScript[];
   /** Maximum number of unsettled tasks that the source may be asked for. */
-  readonly window: number;
+  readonly maxUnsettled: number;
   readonly resultCapacity: number;
   readonly maxAttempts: number;
   /** Whether attempts have a time limit. */
@@ -39,8 +45,10 @@ export interface FeedScript {
   readonly ordered: boolean;
   /** Undefined: each task has at most one result. */
   readonly rerun: Rerun | undefined;
-  /** Whether the consumer takes results as they are delivered, or at any later time. */
-  readonly consumer: 'prompt' | 'slow';
+  /** Whether the consumer takes results as they are delivered, or at any later time. `at once`: without a new plan, if there is room. */
+  readonly consumer: 'prompt' | 'at once' | 'slow';
+  /** The consumer is told of each failed task, at any later time. */
+  readonly hearsOfFailures?: boolean;
   readonly mayDrain: boolean;
   readonly mayCancel: boolean;
   /** The consumer cancels the stream while it receives the result with this number. */
@@ -48,6 +56,8 @@ export interface FeedScript {
   /** Number of tasks that may be cancelled one by one. */
   readonly taskCancels: number;
   readonly routing?: Routing;
+  /** As among calls, a cancelled task goes on while its duplicates wait for it. */
+  readonly sparesLeaders?: boolean;
 }
 
 /** A small world: its workers and feeds, and what may go wrong. */
@@ -87,6 +97,14 @@ export interface WorldScript {
   readonly echoes: number;
   /** Milliseconds that a task takes. */
   readonly taskMs: number;
+  /** Milliseconds that it takes to send a batch. */
+  readonly sendMs: number;
+  /** How often a worker may get other labels. */
+  readonly relabels: number;
+  /** How often a policy may hold all tasks back. It is removed at some time. */
+  readonly gates: number;
+  /** How often another controller may bring the outcome of an id. */
+  readonly shares: number;
 }
 
 export const task = (name: string, more: Partial<TaskScript> = {}): TaskScript => ({
@@ -102,7 +120,7 @@ export const task = (name: string, more: Partial<TaskScript> = {}): TaskScript =
 
 export const feed = (tasks: readonly TaskScript[], more: Partial<FeedScript> = {}): FeedScript => ({
   tasks,
-  window: 4,
+  maxUnsettled: 4,
   resultCapacity: 1000,
   maxAttempts: 3,
   limit: 'none',
@@ -137,5 +155,9 @@ export const world = (feeds: readonly FeedScript[], more: Partial<WorldScript> =
   lastWords: 'arrive',
   echoes: 0,
   taskMs: 10,
+  sendMs: 0,
+  relabels: 0,
+  gates: 0,
+  shares: 0,
   ...more,
 });

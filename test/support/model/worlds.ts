@@ -8,6 +8,9 @@ const moved = task('m', { marks: { transfer: [new ArrayBuffer(2 ** 17)] } });
 const failsOnce = { failures: 1, allowed: 2 };
 const failsForGood = { failures: 2, allowed: 2 };
 
+const twins = ['x', 'y'].map((name) => task(name, { marks: { id: 'same' } }));
+const routing = { concurrency: 1, rate: undefined, fair: false, patience: 10 };
+
 const limited = { limit: 'limited' } as const;
 const hangs = task('b', { hangs: 1 });
 const deaf = task('x', { hangs: 1, deaf: true });
@@ -71,6 +74,46 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     world([feed([task('a'), b, c, task('d')])], { workers: 1, batch: 'auto', taskMs: 0.01 }),
     730,
   ],
+  [
+    'results are taken without a new plan',
+    world([feed([parent, b, c], { consumer: 'at once', maxUnsettled: 2 })]),
+    100,
+  ],
+  [
+    'failures wait for the consumer and keep the source back',
+    world([
+      feed([task('a', { failures: 1 }), task('b', { failures: 1 }), c], { hearsOfFailures: true, maxUnsettled: 1 }),
+    ]),
+    30,
+  ],
+  [
+    'sending takes time under a rate',
+    world([feed([task('a'), b, c])], { sendMs: 3, rate: { limit: 2, perMs: 10 } }),
+    100,
+  ],
+  ['a worker gets other labels', world([feed([parent, b])], { relabels: 1 }), 100],
+  [
+    'a host is lost with a batch of tiny tasks',
+    world([feed([task('a', { isTiny: true }), task('b', { isTiny: true })])], { workers: 1, batch: 2, losses: 2 }),
+    100,
+  ],
+  [
+    'a task has had an attempt under another controller',
+    world([feed([task('a', { isInherited: true, failures: 2, allowed: 3 }), b])]),
+    100,
+  ],
+  ['a policy holds all tasks back for a while', world([feed([parent, b], { mayCancel: true })], { gates: 1 }), 100],
+  ['a task is parked for a permit', world([feed([task('a', { needsPermit: true }), b], { taskCancels: 1 })]), 100],
+  [
+    'a cancelled task goes on for its duplicate',
+    world([feed(twins, { routing, taskCancels: 2, sparesLeaders: true })], { workers: 1 }),
+    100,
+  ],
+  [
+    'another controller has the outcome of an id',
+    world([feed([b, ...twins], { routing })], { workers: 1, shares: 1 }),
+    85,
+  ],
   ['a task is tried again', world([feed([parent, task('b', failsOnce), c])]), 780],
   ['a parent is tried again', world([feed([{ ...parent, ...failsOnce }, b])], { losses: 1 }), 3300],
   ['a task fails for good', world([feed([parent, task('b', failsForGood), c])], { batch: 2 }), 3200],
@@ -85,7 +128,7 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     3300,
   ],
   ['the consumer is slow', world([feed([parent, b, c], { consumer: 'slow' })], { batch: 2 }), 3800],
-  ['the source has one credit at a time', world([feed([parent, b, c], { window: 1 })], { losses: 1 }), 470],
+  ['the source has one credit at a time', world([feed([parent, b, c], { maxUnsettled: 1 })], { losses: 1 }), 470],
   ['the scheduler is drained', world([feed([parent, b, c], { mayDrain: true })]), 540],
   [
     'the scheduler is drained and a worker is lost',

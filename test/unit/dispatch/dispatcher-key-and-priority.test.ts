@@ -1,5 +1,6 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, test } from 'vitest';
+import { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
 import type { KeyAndPriority } from '../../../src/base/contract/task.js';
 import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
@@ -28,11 +29,14 @@ function setUp() {
     setWantedWorkers: () => undefined,
     changed: () => undefined,
   });
+  const queueKind = { ranked: true, keyed: true, ordered: false };
+  dispatcher.record({ type: 'policy-added', policy: new KeyPolicy() });
   dispatcher.open(
     {
       id: 1,
-      queue: makeQueue({ ranked: true, keyed: true, ordered: false }),
-      window: 100,
+      queue: makeQueue(queueKind),
+      queueKind,
+      maxUnsettled: 100,
       resultCapacity: 100,
       maxAttempts: 3,
       timeout: undefined,

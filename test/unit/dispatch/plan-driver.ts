@@ -1,3 +1,5 @@
+import { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
+import { WindowPolicy } from '../../../src/addons/windows/window-policy.js';
 import type { Task } from '../../../src/base/contract/task.js';
 import type {
   Children,
@@ -14,7 +16,9 @@ import {
   type WorkerLedger,
 } from '../../../src/dispatch/plan/model/plan-state.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
+import { record } from '../../../src/dispatch/plan/record.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
+import { keysOf } from '../../support/model/policies.js';
 
 /** An answer of a worker: `count` consecutive leases from `first`. Exceptions are listed by position. */
 export interface Answering {
@@ -30,7 +34,7 @@ export interface Answering {
 export class Planning {
   state: PlanState;
 
-  constructor(config: Partial<PlanConfig> = {}) {
+  constructor({ window, ...config }: Partial<PlanConfig> & { window?: { size: number; withinMs: number } } = {}) {
     this.state = newPlanState({
       concurrency: 1,
       batch: 1,
@@ -39,20 +43,21 @@ export class Planning {
       canSeeRunning: true,
       ...config,
     });
+    if (window) record(this.state, { type: 'policy-added', policy: new WindowPolicy(window) });
   }
 
   apply(...events: PlanEvent[]): Command[] {
-    const [state, commands] = plan(this.state, ...events);
-    this.state = state;
+    const commands = plan(this.state, events);
     // No source has a task ready yet.
     for (const command of commands) if (command.type === 'pull') this.feed(command.feed).pendingPulls--;
     return commands;
   }
 
   open(id: number, config: Partial<FeedConfig> = {}): Command[] {
-    const { timeout } = config;
+    const { timeout, queueKind } = config;
+    if (queueKind && !keysOf(this.state)) record(this.state, { type: 'policy-added', policy: new KeyPolicy() });
     const hasTimeouts = timeout !== undefined;
-    const limits = { window: 100, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
+    const limits = { maxUnsettled: 100, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
     const feed = { id, queue: new FifoQueue(), ...limits, ...config };
     return this.apply({ type: 'feed-opened', feed });
   }

@@ -1,17 +1,16 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { FeedId, KeyAndPriority, Marks, Task } from '../../../base/contract/task.js';
+import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
-import { NO_KEY } from '../../queue/key-and-priority.js';
-import { newRouter } from '../../queue/routing/router.js';
-import { RoutingQueue } from '../../queue/routing/routing-queue.js';
-import { WindowQueue } from '../../queue/windows/window-queue.js';
+import { NO_KEY } from '../../../base/task-marks.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { type Lane, openLane } from '../model/lanes.js';
 import { recordTaskBytes } from '../model/look-ahead.js';
+import type { OwnTask } from '../model/own-task.js';
 import { type Feed, type FeedConfig, type PlanState, unsettled } from '../model/plan-state.js';
 import { newResultOrder } from '../model/result-order.js';
 import { seedEstimate } from '../model/task-cost.js';
@@ -24,16 +23,14 @@ import { rankCalls } from '../rules/call-priority.js';
  */
 export function openFeed(state: PlanState, config: FeedConfig): void {
   const lane = openLane(state, config.label);
-  const feed = newFeed(config, state.turns - 0.5, (lane ?? state).windows, lane);
+  let { queue } = config;
+  const { policies, control } = state;
+  if (control) for (const policy of policies) queue = policy.queue?.(queue, config, control) ?? queue;
+  const feed = newFeed(config, state.turns - 0.5, queue, lane);
   if (state.rankedCalls) rankCalls(state, feed);
   widen(state, feed, state.addedSlots);
   seedEstimate(state, feed);
   state.feeds.set(feed.id, feed);
-  if (feed.routed) {
-    state.router ??= newRouter(state.now);
-    feed.routed.router = state.router;
-    feed.routed.solver = feed.solver;
-  }
   markFeedChanged(state, feed);
 }
 
@@ -48,7 +45,7 @@ export function resize(state: PlanState, by: number): void {
 
 function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
   if (feed.growsWithSlots) feed.resultCapacity = Math.max(feed.resultCapacity, 2 * addedSlots);
-  if (feed.window > 0) feed.window += slots;
+  if (feed.maxUnsettled > 0) feed.maxUnsettled += slots;
   if (feed.slots !== undefined) feed.slots += slots;
   if (feed.byteLimit) feed.byteLimit.slots += slots;
 }
@@ -57,13 +54,13 @@ function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
  * Creates a feed. Every property is listed by name, because objects made with a spread can differ in shape, and a new
  * shape discards the code that was compiled for the old one.
  */
-function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows'], lane: Lane | undefined): Feed {
-  const { id, queue, window, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
+function newFeed(config: FeedConfig, turn: number, queue: TaskQueue, lane: Lane | undefined): Feed {
+  const { id, maxUnsettled, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
   return {
     id,
     solver: config.solver,
-    queue: windows ? new WindowQueue(queue, windows.waiting) : queue,
-    window,
+    queue,
+    maxUnsettled,
     resultCapacity,
     resultBytes: config.resultBytes,
     slots: config.slots,
@@ -72,7 +69,6 @@ function newFeed(config: FeedConfig, turn: number, windows: PlanState['windows']
     rerun,
     hasTimeouts,
     movingTasks: undefined,
-    routed: queue instanceof RoutingQueue ? queue : undefined,
     byteLimit: config.byteLimit,
     growsWithSlots: config.growsWithSlots,
     adopt: config.adopt,
@@ -134,7 +130,7 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
   if (event.taskBytes) recordTaskBytes(feed, event.taskBytes, values.length, unsettled(feed));
   // Duplicates leave the queue without being sent.
   if (feed.movingTasks && unsettled(feed) === feed.inFlight) feed.movingTasks = undefined;
-  if (feed.window === 0 && event.marks?.[0]?.priority && !state.rankedCalls)
+  if (feed.maxUnsettled === 0 && event.marks?.[0]?.priority && !state.rankedCalls)
     for (const each of state.feeds.values()) rankCalls(state, each);
   queueTasks(state, feed, event, commands);
 }
@@ -143,7 +139,7 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
   const { values, marks, at, cancellable, delay, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
     const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at, event.transfer);
-    feed.adopt?.(task);
+    if (feed.adopt) Object.assign(task, feed.adopt(task));
     if (delay) {
       feed.delayed ??= new Map();
       feed.delayed.set(task, marks?.[i]);
@@ -170,7 +166,7 @@ export function addChildren(
   const feed = changeFeed(state, parent.feed);
   if (!feed) return;
   const { index } = parent;
-  const { timeout } = feed.window === 0 ? parent : feed;
+  const { timeout } = feed.maxUnsettled === 0 ? parent : feed;
   const cancellable = feed.families.has(index);
   const tasks: Task[] = [];
   for (let i = 0; i < values.length; i++) {
@@ -190,13 +186,13 @@ export function addRestored(state: PlanState, event: PlanEvent & { type: 'restor
   const { values, results, times, history } = event.tasks;
   const tasks = values.map((value) => {
     const task = newTask(state, feed, feed.pulled, value, undefined, undefined, event.at);
-    feed.adopt?.(task);
+    if (feed.adopt) Object.assign(task, feed.adopt(task));
     feed.queue.skip?.(task);
     feed.pulled++;
     return task;
   });
   advanceHead(feed, tasks);
-  const task = tasks[0] as Task;
+  const task = tasks[0] as OwnTask;
   const from = { feed: feed.id, worker: 0 };
   if (history) {
     task.attempts = history.length;

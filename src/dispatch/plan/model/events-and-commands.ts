@@ -1,10 +1,10 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Restored } from '../../../base/contract/source.js';
-import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { FeedId, KeyAndPriority, LeaseId, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { PartsRun } from '../../../base/wire/worker-frames.js';
 import type { Loss } from '../../../crew/link/link.js';
-import type { FeedConfig, FeedCounters } from './plan-state.js';
+import type { FeedConfig, FeedCounters } from './feed.js';
 
 /** A failed attempt, with the decision of the feed's retry rule. */
 export interface FailedAnswer {
@@ -78,6 +78,10 @@ export type PlanEvent =
       readonly reason: unknown;
       readonly at: number;
     }
+  /** The caller of a task has left, but the task goes on for its duplicates. */
+  | { readonly type: 'leader-spared'; readonly task: Task; readonly reason: unknown }
+  /** Another controller has the outcome of a task that waits here, and so of its duplicates. */
+  | { readonly type: 'outcome-shared'; readonly task: Task; readonly outcome: SharedOutcome }
   /** Finish only tasks that have started. Everything that waits is cancelled, now and later. */
   | { readonly type: 'given-up'; readonly reason: unknown }
   /** After `paused`, nothing is handed out until `resumed`. */
@@ -108,6 +112,8 @@ export type PlanEvent =
       readonly at: number;
       /** The tasks were never sent, because they could not be cloned. */
       readonly unsent?: boolean;
+      /** Name of the worker's host, for failed attempts. */
+      readonly host?: string | undefined;
     }
   /** A window of several tasks has failed as a whole, or could not be sent: then `ranMs` is undefined. */
   | { readonly type: 'window-failed'; readonly worker: WorkerId; readonly first: LeaseId; readonly ranMs?: number }
@@ -137,7 +143,10 @@ export type PlanEvent =
       readonly retryAfterMs: number | undefined;
       readonly ranMs: number;
       readonly at: number;
+      readonly host?: string | undefined;
     }
+  /** The worker stands for a slot of another host now. */
+  | { readonly type: 'worker-relabelled'; readonly worker: WorkerId; readonly labels: readonly string[] }
   /** The worker gets no new tasks and stops once it has finished the ones it holds. */
   | { readonly type: 'worker-retiring'; readonly worker: WorkerId }
   /** The worker did not start or give up a task in time and is being terminated by force. */
@@ -149,9 +158,26 @@ export type PlanEvent =
       readonly type: 'worker-lost';
       readonly worker: WorkerId;
       readonly running: readonly LeaseId[] | undefined;
+      /** Leases that may have begun on a lost host. They lose an attempt, but do not become suspects. */
+      readonly charged?: readonly LeaseId[] | undefined;
       readonly loss: Loss;
       readonly at: number;
     };
+
+/** An event that calls for no decision. `record` handles it, between two plans, and returns no commands. */
+export type PlanNote =
+  /** These tasks of a `lease` command are about to be sent. */
+  | { readonly type: 'sending'; readonly tasks: readonly Task[]; readonly at: number }
+  /** So many tasks were sent, and it took `copyingMs` to copy them. */
+  | {
+      readonly type: 'sent';
+      readonly feed: FeedId;
+      readonly count: number;
+      readonly copyingMs: number;
+      readonly at: number;
+    }
+  /** Like `consumed`, for a feed in which no task waits for room: see `hasAmpleRoom`. */
+  | { readonly type: 'consumed-at-once'; readonly feed: FeedId; readonly count: number };
 
 /** A command that `plan` returns. Commands are executed in order. */
 export type Command =
@@ -203,6 +229,8 @@ export type Command =
   | { readonly type: 'fail'; readonly feed: FeedId; readonly task: Task; readonly last: FailedAttempt }
   /** End the stream with an error, after the outcomes that came before. */
   | { readonly type: 'fatal'; readonly feed: FeedId; readonly error: unknown }
+  /** A policy cannot go on. */
+  | { readonly type: 'fail-pool'; readonly error: unknown }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
   /** Like `retry`, before the first attempt. */

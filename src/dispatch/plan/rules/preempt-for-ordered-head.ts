@@ -7,8 +7,9 @@ import type { Command } from '../model/events-and-commands.js';
 import { lockKeys } from '../model/keys-of-abandoned-tasks.js';
 import { serves } from '../model/lanes.js';
 import { abandonLeases } from '../model/leases.js';
+import type { OwnProgress } from '../model/own-task.js';
 import { ABANDONED, type Feed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
-import { remainingInWindow } from '../model/rate-limiter.js';
+import { remainingByRate } from '../model/rate-limiter.js';
 import { releaseResultCredit, resultRoom } from '../model/result-room.js';
 import { hasAbandoned } from '../model/running-totals.js';
 import { settleCharge } from './fairness.js';
@@ -27,7 +28,7 @@ import { distributeLeftoverCredit } from './result-credit.js';
  */
 export function preemptForHead(state: PlanState, heads: 'in hand' | 'queued', commands: Command[]): boolean {
   if (heads === 'in hand') trackOrderedFeeds(state);
-  if (state.emittingOrderedFeeds.size === 0 || state.paused || remainingInWindow(state.rateWindow) === 0) return false;
+  if (state.emittingOrderedFeeds.size === 0 || state.paused || remainingByRate(state.rateLimiter) === 0) return false;
   if (hasAbandoned(state) && isSlotBeingFreed(state)) return false;
   for (const id of state.emittingOrderedFeeds) {
     const feed = state.feeds.get(id);
@@ -123,7 +124,7 @@ function findVictim(state: PlanState, fits: (worker: WorkerLedger) => boolean): 
 
 export function preemptTask(state: PlanState, task: Task, commands: Command[]): void {
   const feed = state.feeds.get(task.feed) as Feed;
-  const several = task.several as NonNullable<Task['several']>;
+  const several = task.several as OwnProgress;
   const worker = state.workers.get(several.worker) as WorkerLedger;
   markFeedChanged(state, feed);
   markWorkerChanged(state, worker);
