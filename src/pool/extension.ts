@@ -40,7 +40,7 @@ export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';
 export type { RunCore, StartRun } from './mission/mission-run.js';
 export { SharedMissionRun } from './mission/share-run-among-subscribers.js';
-export { clockOf, openLinks } from './open-workers.js';
+export { clockOf, createCrew, openLinks } from './open-workers.js';
 export {
   type CheckedPoolOptions,
   type CheckedSolveOptions,
@@ -63,5 +63,5 @@ export { DEFAULT_BYTES } from './streams/byte-limit.js';
 export { type Destination, sourceFor, streamFrom, streamOf } from './streams/feed-request.js';
 export { streams } from './streams/result-streams.js';
 export type { KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
-export { assemblePool, createCrew } from './topology.js';
+export { assemblePool } from './topology.js';
 export { describeLoss, noWorkersError, replacementWarning } from './worker-events.js';

@@ -1,10 +1,12 @@
 import type { SchedulerLike } from 'rxjs';
 import { inlineLinks } from '#inline';
-import { carriers, lingeringThreads, openLogs, warnOnce } from '#platform';
+import { background, captureContext, carriers, lingeringThreads, openLogs, warnOnce } from '#platform';
 import { cloneOption } from '../base/serialization/clone-option.js';
+import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { OpenLink } from '../crew/link/link.js';
 import { threadLinks } from '../crew/link/thread/thread-link.js';
 import { windowLinks } from '../crew/link/window-link.js';
+import type { StartTimer } from '../crew/timers.js';
 import { fairClock, rxjsClock, wallClock } from '../platform/clocks.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 import { checkWindowLimits } from './options/window-option-rules.js';
@@ -54,3 +56,23 @@ const INLINE_WARNING =
 /** Returns the clock of a pool with such workers. Without threads, it is one that can be virtual. */
 export const clockOf = ({ kind }: Pick<CheckedWorker, 'kind'>): SchedulerLike =>
   kind === 'inline' ? rxjsClock : wallClock;
+
+/** Wraps a kind of timer so that it does not count time in which this thread was blocked. */
+const withFairClock =
+  (timer: StartTimer): StartTimer =>
+  (work, ms) => {
+    const waiting = fairClock.start(timer, work, ms);
+    return () => waiting.unsubscribe();
+  };
+
+/** Creates the workers of this machine. They are started, even later ones, in the present async context. */
+export function createCrew(
+  options: CheckedPoolOptions,
+  open: OpenLink,
+  clock: SchedulerLike,
+  events: CrewEvents,
+): Crew {
+  const inContext = captureContext();
+  const timers = clock === wallClock && { background, fair: withFairClock };
+  return new Crew({ ...options, ...timers, clock, open: (id, told) => inContext(() => open(id, told)) }, events);
+}

@@ -1,48 +1,26 @@
 import type { SchedulerLike } from 'rxjs';
-import { background, captureContext, channels, warn } from '#platform';
-import { Crew, type CrewEvents } from '../crew/crew.js';
+import { captureContext, channels, warn } from '#platform';
 import type { OpenLink } from '../crew/link/link.js';
-import type { StartTimer } from '../crew/timers.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
-import { fairClock, wallClock } from '../platform/clocks.js';
-import { eventLoopOf } from '../platform/event-loop.js';
+import { wallClock } from '../platform/clocks.js';
 import { PoolMembership } from '../quorum/pool-members.js';
 import { promiseSink } from '../results/promise-sink.js';
 import { PoolAddons } from './addons/pool-addons.js';
+import { createCrew } from './open-workers.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
-import { capacityOf } from './options/window-option-rules.js';
 import { PoolEngine, type StageEvents } from './pool-engine.js';
 import type { PoolCore, PoolCrew } from './pool-types.js';
-
-/** Wraps a kind of timer so that it does not count time in which this thread was blocked. */
-const withFairClock =
-  (timer: StartTimer): StartTimer =>
-  (work, ms) => {
-    const waiting = fairClock.start(timer, work, ms);
-    return () => waiting.unsubscribe();
-  };
-
-/** Creates the workers of this machine. They are started, even later ones, in the present async context. */
-export function createCrew(
-  options: CheckedPoolOptions,
-  open: OpenLink,
-  clock: SchedulerLike,
-  events: CrewEvents,
-): Crew {
-  const inContext = captureContext();
-  const timers = clock === wallClock && { background, fair: withFairClock };
-  return new Crew({ ...options, ...timers, clock, open: (id, told) => inContext(() => open(id, told)) }, events);
-}
-
-/** Creates a pool on this machine and starts its workers. */
-export const createPool = (options: CheckedPoolOptions, open: OpenLink, clock: SchedulerLike = wallClock): PoolCore =>
-  assemblePool(options, clock, ({ workers }) => createCrew(options, open, clock, workers), open);
+import { dispatcherSettings, engineSettings } from './stage-settings.js';
 
 /**
- * Assembles a pool from its stages. This is the only place that knows every stage; it makes no decisions.
+ * Wires the stages of a pool, and decides nothing. `open` is the way to workers on this machine.
  *
- * @param open - the way to the workers; undefined if they are on other machines
+ *     scheduler ──► queue ──► dispatcher ◄══► crew ──► quorum ──► shutdown
+ *         ▲                     │    │                               │
+ *         └────── credits ──────┘    └──► results ──► you ◄── complete
+ *
+ * Each stream brings its own scheduler and results (`streams/feed-request.ts`) to `engine.feed`.
  */
 export function assemblePool(
   options: CheckedPoolOptions,
@@ -50,53 +28,33 @@ export function assemblePool(
   crewOf: (events: StageEvents) => PoolCrew,
   open?: OpenLink,
 ): PoolEngine {
-  const { concurrency, queueCapacity, startTimeout, stopTimeout, recycle, checkClones } = options;
-  const { maxQueue = Number.POSITIVE_INFINITY } = options;
-  const watch = new ObserverHub(() => clock.now());
-  if (channels) watch.add(channels(options.name, captureContext()));
-  const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
-  const patience = { startTimeout, stopTimeout, checkClones, eventLoop };
-  const later = (work: () => void): void => void clock.schedule(work);
-  const remote = open ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine';
-  const after = (ms: number, work: () => void) => clock.schedule(work, ms);
-  const capacity = capacityOf(options);
-  const config = { maxUnsettled: queueCapacity + capacity, concurrency, capacity, maxQueue, patience, later, after };
-  return new PoolEngine({ ...config, remote, queueBytes: options.queueBytes, now: () => clock.now() }, (core) => {
+  const observers = new ObserverHub(() => clock.now());
+  if (channels) observers.add(channels(options.name, captureContext()));
+  const settings = engineSettings(options, clock, !!open);
+  return new PoolEngine(settings, (engine) => {
+    // Quorum: the states of all schedulers and workers. The shutdown of the engine asks it whether the pool is over.
     const membership = new PoolMembership();
-    const crew = crewOf(core);
+    // Crew: its answers and losses go to the dispatcher, and its states to the quorum (`worker-events.ts`).
+    const crew = crewOf(engine);
+    // Dispatch: pulls tasks from the schedulers, hands them to the crew, and gives their outcomes to the results.
     const dispatcher: Dispatcher = new Dispatcher({
-      ...options,
-      afterTasks: recycle.afterTasks,
-      canSeeRunning: typeof SharedArrayBuffer !== 'undefined',
-      clock,
-      fair: clock === wallClock ? fairClock : undefined,
-      watch,
-      canMove: remote === undefined,
-      isRemote: !open,
-      hasLabels: !open,
-      send: (worker, frame, transfer) => crew.send(worker, frame, transfer),
-      revokeUnstarted: (worker, count) => crew.revokeUnstarted(worker, count),
-      running: (worker) => crew.running?.(worker),
-      terminateWorker: (worker, what) => crew.terminateWorker?.(worker, what),
-      setWantedWorkers: (workers) => crew.setWantedWorkers?.(workers),
+      ...dispatcherSettings(options, clock, !!open, crew),
+      watch: observers,
       setHeldWorkers: (count, isStarving) =>
         crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
-      warn,
-      failed: (error) => core.failAll(error),
-      changed: () => core.changed(),
+      failed: (error) => engine.failAll(error),
+      changed: () => engine.changed(),
     });
-    open?.logs?.connect(core.logs$, watch);
-    open?.lingering?.connect(core, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
-    const calls = () => promiseSink({ later, told: () => core.changed() });
-    return {
-      membership,
-      lingering: open?.lingering,
-      crew,
-      dispatcher,
-      calls,
-      observers: watch,
-      warn,
-      addons: new PoolAddons(options, dispatcher),
-    };
+    // Queues: one for each stream, with the policies that its options need.
+    const addons = new PoolAddons(options, dispatcher);
+    // Results of `run()` calls: their promises.
+    const calls = () => promiseSink({ later: settings.later, told: () => engine.changed() });
+    open?.logs?.connect(engine.logs$, observers);
+    open?.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
+    return { membership, crew, dispatcher, addons, calls, observers, lingering: open?.lingering, warn };
   });
 }
+
+/** Creates a pool on this machine and starts its workers. */
+export const createPool = (options: CheckedPoolOptions, open: OpenLink, clock: SchedulerLike = wallClock): PoolCore =>
+  assemblePool(options, clock, ({ workers }) => createCrew(options, open, clock, workers), open);

@@ -20,10 +20,10 @@ export async function* pieces(path: string, bytes: number): AsyncGenerator<Piece
 
 /** Returns the offset after the next line break, searching from `at`. */
 async function endOfLine(file: FileHandle, at: number, size: number): Promise<number> {
-  const window = Buffer.alloc(4096);
+  const block = Buffer.alloc(4096);
   while (at < size) {
-    const { bytesRead } = await file.read(window, 0, window.length, at);
-    const found = window.subarray(0, bytesRead).indexOf(LINE_BREAK);
+    const { bytesRead } = await file.read(block, 0, block.length, at);
+    const found = block.subarray(0, bytesRead).indexOf(LINE_BREAK);
     if (found >= 0) return at + found + 1;
     at += bytesRead;
   }
