@@ -1,0 +1,53 @@
+import type { SchedulerLike } from 'rxjs';
+import { warn } from '#platform';
+import type { DispatcherConfig } from '../dispatch/dispatcher.js';
+import { fairClock, wallClock } from '../platform/clocks.js';
+import { eventLoopOf } from '../platform/event-loop.js';
+import type { CheckedPoolOptions } from './options/check-options.js';
+import { capacityOf } from './options/window-option-rules.js';
+import type { CoreConfig } from './pool-engine.js';
+import type { PoolCrew } from './pool-types.js';
+
+/** What the options say to the engine. `isLocal`: the workers are on this machine. */
+export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike, isLocal: boolean): CoreConfig {
+  const { concurrency, queueCapacity, queueBytes, startTimeout, stopTimeout, checkClones } = options;
+  const capacity = capacityOf(options);
+  const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
+  return {
+    concurrency,
+    capacity,
+    queueBytes,
+    maxUnsettled: queueCapacity + capacity,
+    maxQueue: options.maxQueue ?? Number.POSITIVE_INFINITY,
+    remote: isLocal ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine',
+    patience: { startTimeout, stopTimeout, checkClones, eventLoop },
+    now: () => clock.now(),
+    later: (work) => void clock.schedule(work),
+    after: (ms, work) => clock.schedule(work, ms),
+  };
+}
+
+/** What the options say to the dispatcher, and how it reaches the crew. */
+export function dispatcherSettings(
+  options: CheckedPoolOptions,
+  clock: SchedulerLike,
+  isLocal: boolean,
+  crew: PoolCrew,
+): Omit<DispatcherConfig, 'failed' | 'changed'> {
+  return {
+    ...options,
+    afterTasks: options.recycle.afterTasks,
+    canSeeRunning: typeof SharedArrayBuffer !== 'undefined',
+    canMove: isLocal && options.isolation !== 'process',
+    isRemote: !isLocal,
+    hasLabels: !isLocal,
+    clock,
+    fair: clock === wallClock ? fairClock : undefined,
+    warn,
+    send: (worker, frame, transfer) => crew.send(worker, frame, transfer),
+    revokeUnstarted: (worker, count) => crew.revokeUnstarted(worker, count),
+    running: (worker) => crew.running?.(worker),
+    terminateWorker: (worker, what) => crew.terminateWorker?.(worker, what),
+    setWantedWorkers: (workers) => crew.setWantedWorkers?.(workers),
+  };
+}
