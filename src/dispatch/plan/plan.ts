@@ -47,7 +47,7 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   clearChanges(state);
   scheduleWakeUp(state, heldUntil, !assigner && isRateLimited(state), dueAt, commands);
   // Commands to workers come first, because user code may be slow.
-  return byUrgency(commands);
+  return commands.sort(byUrgency);
 }
 
 function isHandled(policies: readonly Policy[], event: PlanEvent, control: AssignControl): boolean {
@@ -97,20 +97,4 @@ const URGENCY: Record<Command['type'], number> = {
   'feed-over': 3,
 };
 
-/**
- * Sorts commands by urgency and keeps their order within each level. Nearly always they are already sorted, or there
- * are very few.
- */
-function byUrgency(commands: Command[]): Command[] {
-  for (let at = 1; at < commands.length; at++) {
-    const command = commands[at] as Command;
-    if (URGENCY[command.type] >= URGENCY[(commands[at - 1] as Command).type]) continue;
-    if (commands.length > 16) return commands.sort((a, b) => URGENCY[a.type] - URGENCY[b.type]);
-    let to = at;
-    for (; to > 0 && URGENCY[(commands[to - 1] as Command).type] > URGENCY[command.type]; to--) {
-      commands[to] = commands[to - 1] as Command;
-    }
-    commands[to] = command;
-  }
-  return commands;
-}
+const byUrgency = (a: Command, b: Command): number => URGENCY[a.type] - URGENCY[b.type];
