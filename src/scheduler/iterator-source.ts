@@ -1,4 +1,3 @@
-import { emptyArray } from '../base/collections/empty-array.js';
 import type { EventLoop, Source, SourceSink, Stage } from '../base/contract/source.js';
 import { stepOf } from '../base/interop/iterator-protocol.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
@@ -28,7 +27,7 @@ export class IteratorSource<T> implements Source {
   private pulling = false;
   private insideNext = false;
   /** Values that were pulled and not delivered yet. */
-  private tasks: T[] = emptyArray();
+  private tasks: T[] = [];
   /** Size of the largest task that was seen in this slice. */
   private largest = SMALL_TASK_BYTES;
   private thrown: unknown;
@@ -109,7 +108,7 @@ export class IteratorSource<T> implements Source {
   private deliver(): void {
     const { tasks } = this;
     if (tasks.length === 0) return;
-    this.tasks = emptyArray();
+    this.tasks = [];
     this.credits -= tasks.length;
     this.sink.next(tasks);
   }

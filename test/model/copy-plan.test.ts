@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { IdMap } from '../../src/base/collections/id-map.js';
 import type { IndexedPriorityQueue } from '../../src/base/collections/indexed-priority-queue.js';
-import type { ReusableList } from '../../src/base/collections/reusable-list.js';
 import type { Task } from '../../src/base/contract/task.js';
 import type { PlanState } from '../../src/dispatch/plan/model/plan-state.js';
 import { FifoQueue } from '../../src/dispatch/queue/fifo-queue.js';
@@ -42,9 +41,7 @@ function inOrder(ranking: IndexedPriorityQueue): (number | undefined)[] {
   return all;
 }
 
-/** Compares by id, because the unused entries of a list are an internal detail. */
-const idsIn = (changes: ReusableList<{ readonly id: number }>): number[] =>
-  Array.from({ length: changes.size }, (_, at) => changes.at(at).id);
+const idsIn = (changes: readonly { readonly id: number }[]): number[] => changes.map(({ id }) => id);
 
 /** Makes plans comparable: replaces each queue by the tasks that it holds, and rebuilds the families. */
 const unfolded = (plan: PlanState) => ({

@@ -41,8 +41,7 @@ export class KeyPolicy implements Policy, Router {
     const { now, changed, workers } = plan.state;
     const { timers, passing } = this;
     this.moment = { at: now };
-    for (let at = 0; at < changed.workers.size; at++) {
-      const { id, accepting } = changed.workers.at(at);
+    for (const { id, accepting } of changed.workers) {
       if (!accepting || !workers.has(id)) this.history.forget(id);
     }
     while (timers.least !== undefined && timers.least <= now) {
@@ -54,8 +53,7 @@ export class KeyPolicy implements Policy, Router {
       for (const feed of passing) plan.touch(feed);
       passing.clear();
     }
-    for (let at = 0; at < changed.feeds.size; at++) {
-      const feed = changed.feeds.at(at);
+    for (const feed of changed.feeds) {
       const queue = this.queues.get(feed.id);
       if (!queue) continue;
       queue.advance();
@@ -66,8 +64,7 @@ export class KeyPolicy implements Policy, Router {
   /** Returns when a rate or the end of its patience may let a task go. */
   finish({ state: { changed, feeds } }: PlanControl): number | undefined {
     const { timers, queues } = this;
-    for (let at = 0; at < changed.feeds.size; at++) {
-      const { id } = changed.feeds.at(at);
+    for (const { id } of changed.feeds) {
       if (!feeds.get(id)) queues.delete(id);
       const wakeAt = queues.get(id)?.wakeAt ?? Number.POSITIVE_INFINITY;
       if (Number.isFinite(wakeAt)) timers.set(id, wakeAt);

@@ -81,6 +81,6 @@ const isSpent = ({ queue, sourceOpen, maxUnsettled, credits }: FeedView): boolea
 /** Whether tasks may be about to arrive. Another plan follows at once, when the source was asked. */
 function isAskingSource(plan: AssignControl): boolean {
   const { feeds } = plan.state.changed;
-  for (let at = 0; at < feeds.size; at++) if (plan.demand(feeds.at(at)) > 0) return true;
+  for (const feed of feeds) if (plan.demand(feed) > 0) return true;
   return false;
 }

@@ -109,7 +109,7 @@ export class WindowPolicy implements Policy, Assigner {
   private reviewFeeds(plan: AssignControl): void {
     plan.rank((feed) => this.common.canStage(plan, feed));
     const { feeds } = plan.state.changed;
-    for (let at = 0; at < feeds.size; at++) this.laneOf(feeds.at(at).lane?.label).review(feeds.at(at));
+    for (const feed of feeds) this.laneOf(feed.lane?.label).review(feed);
   }
 }
 

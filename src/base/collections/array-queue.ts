@@ -1,11 +1,9 @@
-import { emptyArray } from './empty-array.js';
-
 /** The array is not compacted while it has fewer taken entries in front than this. */
 const COMPACT_THRESHOLD = 1024;
 
 /** A first-in, first-out queue. Adding and taking cost the same for any number of values. */
 export class ArrayQueue<V> {
-  private values = emptyArray<V | undefined>();
+  private values: (V | undefined)[] = [];
   private head = 0;
 
   get size(): number {
@@ -48,7 +46,7 @@ export class ArrayQueue<V> {
   }
 
   clear(): void {
-    this.values = emptyArray();
+    this.values = [];
     this.head = 0;
   }
 

@@ -1,5 +1,3 @@
-import { emptyArray } from './empty-array.js';
-
 /** An id and its load. */
 interface Load {
   readonly id: number;
@@ -15,7 +13,7 @@ const LONGEST_BLOCK = 512;
  */
 export class SortedIds {
   /** A block is empty only if it is the only one. */
-  private readonly blocks: Load[][] = [emptyArray()];
+  private readonly blocks: Load[][] = [[]];
   private readonly known = new Map<number, Load>();
 
   get size(): number {

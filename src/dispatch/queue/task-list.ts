@@ -1,4 +1,3 @@
-import { emptyArray } from '../../base/collections/empty-array.js';
 import type { Task } from '../../base/contract/task.js';
 
 /** The array is not compacted while it has fewer unused entries than this. */
@@ -10,7 +9,7 @@ const COMPACT_THRESHOLD = 1024;
  */
 export class TaskList {
   /** The tasks start at `head`. A removed task leaves undefined, but never at `head` while there are tasks. */
-  private tasks = emptyArray<Task | undefined>();
+  private tasks: (Task | undefined)[] = [];
   private head = 0;
   /** Number of removed tasks that have left a gap behind `head`. */
   private gaps = 0;
@@ -63,7 +62,7 @@ export class TaskList {
 
   private takeAmongGaps(count: number): Task[] {
     const { tasks } = this;
-    const taken = emptyArray<Task>();
+    const taken: Task[] = [];
     let at = this.head;
     for (; at < tasks.length && taken.length < count; at++) {
       const task = tasks[at];
@@ -88,14 +87,14 @@ export class TaskList {
       return;
     }
     this.origin += head;
-    this.tasks = isEmpty ? emptyArray() : tasks.slice(head);
+    this.tasks = isEmpty ? [] : tasks.slice(head);
     this.head = 0;
   }
 
   private closeGaps(): void {
     this.origin += this.tasks.length;
     const left = this.tasks.filter((task) => task !== undefined);
-    this.tasks = emptyArray();
+    this.tasks = [];
     this.head = 0;
     this.gaps = 0;
     for (const task of left) this.push(task);

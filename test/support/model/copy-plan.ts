@@ -2,7 +2,6 @@ import type { Entry } from '../../../src/addons/keys/entry.js';
 import { RoutingQueue } from '../../../src/addons/keys/routing-queue.js';
 import { WindowQueue } from '../../../src/addons/windows/window-queue.js';
 import { IdMap } from '../../../src/base/collections/id-map.js';
-import { ReusableList } from '../../../src/base/collections/reusable-list.js';
 import type { Task } from '../../../src/base/contract/task.js';
 import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
 import { ABANDONED, type Feed, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
@@ -81,10 +80,10 @@ export function copyPlan(state: PlanState): PlanState {
       workersUsed: new Set(feed.workersUsed),
     });
   }
-  const unranked = new ReusableList<Feed>();
-  for (let at = 0; at < state.unranked.size; at++) {
-    const feed = feeds.get(state.unranked.at(at).id);
-    if (feed) unranked.add(feed);
+  const unranked: Feed[] = [];
+  for (const { id } of state.unranked) {
+    const feed = feeds.get(id);
+    if (feed) unranked.push(feed);
   }
   const pace = state.rateLimiter && {
     ...state.rateLimiter,
@@ -98,7 +97,7 @@ export function copyPlan(state: PlanState): PlanState {
     feeds,
     closedFeedCounts: { ...state.closedFeedCounts },
     solvers: deepCopy(state.solvers),
-    changed: { feeds: new ReusableList(), workers: new ReusableList() },
+    changed: { feeds: [], workers: [] },
     unranked,
     feedRanking: state.feedRanking.copy(),
     accountRanking: state.accountRanking.copy(),

@@ -41,7 +41,7 @@ function standing(config: {
     const worker = newWorkerLedger(id);
     planning.state.workers.set(id, worker);
     if (id === 1) worker.unanswered = inHand;
-    planning.state.changed.workers.add(worker);
+    planning.state.changed.workers.push(worker);
   }
   updateTotals(planning.state);
   return () => batchFor(planning.state, feed, planning.worker(1));

@@ -132,8 +132,7 @@ export class SharedGate implements Policy {
 
   review(plan: PlanControl): void {
     const { changed, workers } = this.state;
-    for (let at = 0; at < changed.workers.size; at++) {
-      const { id, openLeases, firstOpenLease } = changed.workers.at(at);
+    for (const { id, openLeases, firstOpenLease } of changed.workers) {
       const held = this.held.get(id);
       if (!held || (workers.has(id) && openLeases[held.lease - firstOpenLease] !== undefined)) continue;
       this.held.delete(id);

@@ -22,8 +22,7 @@ export function cancelNotStarted(state: PlanState, reason: unknown, commands: Co
 /** Cancels all tasks of the changed feeds that wait for a worker or for their next attempt. */
 export function cancelWaiting(state: PlanState, reason: unknown, commands: Command[]): void {
   const { feeds } = state.changed;
-  for (let at = 0; at < feeds.size; at++) {
-    const feed = feeds.at(at);
+  for (const feed of feeds) {
     const retries = [...feed.waitingRetry];
     if (feed.queue.size + retries.length === 0) continue;
     for (const task of retries) commands.push({ type: 'forget-retry', task });

@@ -13,7 +13,7 @@ export function changeFeed(state: PlanState, id: FeedId): Feed | undefined {
 export function markFeedChanged(state: PlanState, feed: Feed): void {
   if (!feed.isChanged) {
     feed.isChanged = true;
-    state.changed.feeds.add(feed);
+    state.changed.feeds.push(feed);
   }
   markForRanking(state, feed);
 }
@@ -22,7 +22,7 @@ export function markFeedChanged(state: PlanState, feed: Feed): void {
 export function markForRanking({ unranked }: PlanState, feed: Feed): void {
   if (feed.needsRanking) return;
   feed.needsRanking = true;
-  unranked.add(feed);
+  unranked.push(feed);
 }
 
 /**
@@ -32,7 +32,7 @@ export function markForRanking({ unranked }: PlanState, feed: Feed): void {
 export function markWorkerChanged(state: PlanState, worker: WorkerLedger): void {
   if (!worker.isTouched) {
     worker.isTouched = true;
-    state.changed.workers.add(worker);
+    state.changed.workers.push(worker);
   }
   if (state.heldBack.size === 0) return;
   const last = worker.openLeases.at(-1);
@@ -43,8 +43,8 @@ export function markWorkerChanged(state: PlanState, worker: WorkerLedger): void 
 /** Clears the marks after all changes were processed. */
 export function clearChanges({ changed }: PlanState): void {
   const { feeds, workers } = changed;
-  for (let at = 0; at < feeds.size; at++) feeds.at(at).isChanged = false;
-  for (let at = 0; at < workers.size; at++) workers.at(at).isTouched = false;
-  feeds.clear();
-  workers.clear();
+  for (const feed of feeds) feed.isChanged = false;
+  for (const worker of workers) worker.isTouched = false;
+  feeds.length = 0;
+  workers.length = 0;
 }

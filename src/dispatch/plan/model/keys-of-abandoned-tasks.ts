@@ -27,8 +27,7 @@ export function lockKeys(
  */
 export function unlockKeys(state: PlanState): void {
   const { workers } = state.changed;
-  for (let at = 0; at < workers.size; at++) {
-    const worker = workers.at(at);
+  for (const worker of workers) {
     const isGone = state.workers.get(worker.id) !== worker;
     if (isGone) for (const task of worker.leasesHoldingKeys.values()) unlockKey(state, task);
     if (worker.tasksToUnlock.length === 0) continue;

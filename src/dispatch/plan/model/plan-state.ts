@@ -1,7 +1,6 @@
 import { IdMap } from '../../../base/collections/id-map.js';
 import { SortedIds } from '../../../base/collections/ids-by-load.js';
 import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
-import { ReusableList } from '../../../base/collections/reusable-list.js';
 import type { Rate } from '../../../base/contract/pool-options.js';
 import type { FeedId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { AssignControl, Assigner, Policy } from '../policies/policy.js';
@@ -76,9 +75,9 @@ export interface PlanState extends Lane {
    * Feeds and workers that the current events have changed. Only these are processed. Empty between two calls of
    * `plan`.
    */
-  readonly changed: { readonly feeds: ReusableList<Feed>; readonly workers: ReusableList<WorkerLedger> };
+  readonly changed: { readonly feeds: Feed[]; readonly workers: WorkerLedger[] };
   /** Feeds that have changed since the ranking was last updated. */
-  readonly unranked: ReusableList<Feed>;
+  readonly unranked: Feed[];
   /** Feeds that are held back until answers arrive, by the time at which the last of these answers is due. */
   readonly heldBack: IndexedPriorityQueue;
   /** Workers that can be given tasks, by the number of tasks they hold. */
@@ -147,8 +146,8 @@ export function newPlanState(config: PlanConfig): PlanState {
     workers: new Map(),
     feeds: new IdMap(),
     turns: 0,
-    changed: { feeds: new ReusableList(), workers: new ReusableList() },
-    unranked: new ReusableList(),
+    changed: { feeds: [], workers: [] },
+    unranked: [],
     feedRanking: new IndexedPriorityQueue(),
     accountRanking: new IndexedPriorityQueue(),
     heldBack: new IndexedPriorityQueue(),

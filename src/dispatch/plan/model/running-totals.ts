@@ -6,12 +6,12 @@ import type { View } from './view.js';
 export function updateTotals(state: PlanState): void {
   updateWorkerTotals(state);
   const { feeds } = state.changed;
-  for (let at = 0; at < feeds.size; at++) countFeed(state, feeds.at(at));
+  for (const feed of feeds) countFeed(state, feed);
 }
 
 export function updateWorkerTotals(state: PlanState): void {
   const { workers } = state.changed;
-  for (let at = 0; at < workers.size; at++) countWorker(state, workers.at(at));
+  for (const worker of workers) countWorker(state, worker);
   state.totals.free = state.workersByLoad.below(state.concurrency);
 }
 

@@ -1,4 +1,3 @@
-import { emptyArray } from '../../../base/collections/empty-array.js';
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { OwnTask } from './own-task.js';
 
@@ -75,7 +74,7 @@ export function newWorkerLedger(
   return {
     id,
     labels,
-    openLeases: emptyArray(),
+    openLeases: [],
     firstOpenLease: 0,
     unanswered: 0,
     nextLease: 0,

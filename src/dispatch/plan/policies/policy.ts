@@ -50,12 +50,7 @@ export interface PlanFacts {
   /** By label, the one that was served longest ago first. Undefined if labels are ignored. */
   readonly lanes: ReadonlyMap<string | undefined, unknown> | undefined;
   /** What this plan has changed so far. */
-  readonly changed: { readonly feeds: Listed<FeedView>; readonly workers: Listed<WorkerView> };
-}
-
-interface Listed<V> {
-  readonly size: number;
-  at(index: number): V;
+  readonly changed: { readonly feeds: readonly FeedView[]; readonly workers: readonly WorkerView[] };
 }
 
 /** What a policy may do while a plan runs. Each method keeps the invariants of the state. */

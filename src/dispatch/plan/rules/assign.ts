@@ -83,8 +83,7 @@ function offerRound(state: PlanState, minLoad: number, loadLimit: number, comman
 /** Requests tasks from the sources of changed feeds that have room, and reports feeds that are over. */
 export function replenish(state: PlanState, commands: Command[]): void {
   const { feeds } = state.changed;
-  for (let at = 0; at < feeds.size; at++) {
-    const feed = feeds.at(at);
+  for (const feed of feeds) {
     if (feed.sourceOpen) {
       const count = sourceDemand(feed);
       if (count <= 0) continue;

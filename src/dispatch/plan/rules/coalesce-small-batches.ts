@@ -29,8 +29,7 @@ export function coalesceSmallBatches(state: PlanState): number | undefined {
     heldBack.delete(late.id);
     markForRanking(state, late);
   }
-  for (let at = 0; at < unranked.size; at++) {
-    const feed = unranked.at(at);
+  for (const feed of unranked) {
     // Calls have no source that could be waited for.
     if (feed.maxUnsettled > 0 && !isFeedClosed(state, feed)) updateCoalescing(state, feed, lateAfter);
   }

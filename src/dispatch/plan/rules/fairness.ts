@@ -25,11 +25,10 @@ export function nextFeed(state: PlanState, isReady: (feed: Feed) => boolean, lan
 /** Updates the ranks of the feeds that have changed. All others keep their place. */
 export function updateRanking(state: PlanState, isReady: (feed: Feed) => boolean): void {
   const { unranked } = state;
-  if (unranked.size === 0) return;
+  if (unranked.length === 0) return;
   let first: Feed | undefined;
   let others: Feed[] | undefined;
-  for (let at = 0; at < unranked.size; at++) {
-    const feed = unranked.at(at);
+  for (const feed of unranked) {
     feed.needsRanking = false;
     if (isFeedClosed(state, feed)) continue;
     const ready = isReady(feed);
@@ -38,7 +37,7 @@ export function updateRanking(state: PlanState, isReady: (feed: Feed) => boolean
     else if (others) others.push(feed);
     else others = [first, feed];
   }
-  unranked.clear();
+  unranked.length = 0;
   if (others) {
     others.sort((a, b) => a.lastServedTurn - b.lastServedTurn || a.id - b.id);
     for (const feed of others) enterRanking(state, feed);

@@ -15,7 +15,7 @@ export function revokeOverdue(state: PlanState, commands: Command[]): number | u
   const { totals, now, transitMs } = state;
   // A batch size that was asked for stands, and under a rate limit nothing is sent ahead.
   if (state.batch !== 'auto' || state.rateLimiter || totals.unanswered === totals.busy) state.reviewAt = undefined;
-  else if (state.reviewAt === undefined ? state.changed.workers.size > 0 : now >= state.reviewAt) {
+  else if (state.reviewAt === undefined ? state.changed.workers.length > 0 : now >= state.reviewAt) {
     const mayWait = state.reviewAt === undefined || reviewWorkers(state, commands);
     // Hosts are sent tasks ahead that take up to 100 times as long as their way.
     state.reviewAt = mayWait ? now + REVIEW_MS + 200 * transitMs : undefined;

@@ -43,8 +43,7 @@ export function preemptForHead(state: PlanState, heads: 'in hand' | 'queued', co
 /** Updates `inOrder`. Only a feed with in-flight tasks that have sent results can block itself. */
 function trackOrderedFeeds({ changed, emittingOrderedFeeds }: PlanState): void {
   const { feeds } = changed;
-  for (let at = 0; at < feeds.size; at++) {
-    const feed = feeds.at(at);
+  for (const feed of feeds) {
     if (feed.emittingTasks.size > 0 && activeOrder(feed)) emittingOrderedFeeds.add(feed.id);
     else emittingOrderedFeeds.delete(feed.id);
   }

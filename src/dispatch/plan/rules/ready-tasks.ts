@@ -45,8 +45,7 @@ export const hasReadyTask = (feed: Feed): boolean => nextReadyTask(feed, resultR
 export function hasReadyFeed(state: PlanState, lane: Lane = state): boolean {
   if (!anyQueued(state)) return false;
   let unchanged = lane.accountRanking.size;
-  for (let at = 0; at < state.unranked.size; at++) {
-    const feed = state.unranked.at(at);
+  for (const feed of state.unranked) {
     if (isFeedClosed(state, feed) || (feed.lane ?? state) !== lane) continue;
     if (hasReadyTask(feed)) return true;
     if (feed.isRanked) unchanged--;

@@ -42,8 +42,7 @@ export function grantResultCredit(feed: Feed, worker: WorkerLedger, first: Lease
 export function topUpResultCredit(state: PlanState, commands: Command[]): readonly Feed[] {
   let feedsWithRoom: Feed[] | undefined;
   const { feeds } = state.changed;
-  for (let at = 0; at < feeds.size; at++) {
-    const feed = feeds.at(at);
+  for (const feed of feeds) {
     if (feed.emittingTasks.size === 0) continue;
     topUpHead(feed, commands);
     const room = resultRoomBehindHead(feed);
