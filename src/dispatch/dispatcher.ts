@@ -1,4 +1,3 @@
-import { IdMap } from '../base/collections/id-map.js';
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
@@ -47,7 +46,7 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
  * processes events strictly one after another.
  */
 export class Dispatcher {
-  private readonly feeds = new IdMap<FeedPorts>();
+  private readonly feeds = new Map<number, FeedPorts>();
   private events: PlanEvent[] = [];
   private busy = false;
   private loading: LoadingPolicies | undefined;

@@ -1,6 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
 import { Heap } from '../base/collections/heap.js';
-import { IdMap } from '../base/collections/id-map.js';
 import type { Task } from '../base/contract/task.js';
 import { WakeUp } from './deadline-timer.js';
 
@@ -16,7 +15,7 @@ interface PendingRetry {
 /** Holds the tasks that wait for the time of their next attempt, with one timer for all of them. */
 export class RetryTimers {
   /** By task id. */
-  private readonly pending = new IdMap<PendingRetry>();
+  private readonly pending = new Map<number, PendingRetry>();
   private readonly order = new Heap<PendingRetry>(
     (a, b) => a.until < b.until || (a.until === b.until && a.task.id < b.task.id),
     (wait, at) => {

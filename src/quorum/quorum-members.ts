@@ -1,5 +1,4 @@
 import { BehaviorSubject, combineLatest, map, type Observable, of, switchMap } from 'rxjs';
-import { IdMap } from '../base/collections/id-map.js';
 import type { Member, MemberState, Quorum } from '../base/contract/quorum.js';
 
 /** Lets a member report its state. */
@@ -29,9 +28,9 @@ export interface Membership {
  */
 export function newMembership(): Membership {
   // One map, changed in place: a copy for each new member would cost quadratic time.
-  const members$ = new BehaviorSubject(new IdMap<BehaviorSubject<Member>>());
+  const members$ = new BehaviorSubject(new Map<number, BehaviorSubject<Member>>());
   let joined = 0;
-  const update = (edit: (members: IdMap<BehaviorSubject<Member>>) => void): void => {
+  const update = (edit: (members: Map<number, BehaviorSubject<Member>>) => void): void => {
     edit(members$.value);
     members$.next(members$.value);
   };

@@ -1,4 +1,3 @@
-import { IdMap } from '../base/collections/id-map.js';
 import type { Marks, Task } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
 import type { ResultSink } from './result-sink.js';
@@ -53,7 +52,7 @@ export interface CallSinkConfig {
 }
 
 export function promiseSink({ later, told }: CallSinkConfig): PromiseSink {
-  const calls = new IdMap<Call>();
+  const calls = new Map<number, Call>();
   const settle = (task: Task): Call | undefined => {
     const call = calls.get(task.index);
     calls.delete(task.index);

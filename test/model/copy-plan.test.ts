@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { IdMap } from '../../src/base/collections/id-map.js';
 import type { IndexedPriorityQueue } from '../../src/base/collections/indexed-priority-queue.js';
 import type { Task } from '../../src/base/contract/task.js';
 import type { PlanState } from '../../src/dispatch/plan/model/plan-state.js';
@@ -20,10 +19,6 @@ const isTerms = (object: object): boolean => 'graceMs' in object;
 function reach(root: unknown, found: Set<unknown> = new Set()): Set<unknown> {
   if (typeof root !== 'object' || root === null || found.has(root) || isTerms(root)) return found;
   found.add(root);
-  if (root instanceof IdMap) {
-    for (const value of root.values()) reach(value, found);
-    return found;
-  }
   if (root instanceof FifoQueue) reach(tasksIn(root), found);
   if (root instanceof Map || root instanceof Set) for (const entry of root.values()) reach(entry, found);
   for (const [name, value] of Object.entries(root)) if (!FROZEN.has(name)) reach(value, found);

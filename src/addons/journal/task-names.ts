@@ -1,4 +1,3 @@
-import { IdMap } from '../../base/collections/id-map.js';
 import type { Task } from '../../base/contract/task.js';
 import type { LineWriter } from './format/line-writer.js';
 import { childText } from './format/record-text.js';
@@ -6,9 +5,9 @@ import { childText } from './format/record-text.js';
 /** Knows by which name or number each unsettled task stands in the journal, as the beginning of its record. */
 export class TaskNames {
   /** Tasks that were pulled, by index. Tasks with consecutive numbers need no place here. */
-  private readonly pulled = new IdMap<string>();
+  private readonly pulled = new Map<number, string>();
   /** Child tasks, by id. */
-  private readonly children = new IdMap<string>();
+  private readonly children = new Map<number, string>();
   private linearFrom = Number.POSITIVE_INFINITY;
   private shift = 0;
 

@@ -1,4 +1,3 @@
-import { IdMap } from '../../base/collections/id-map.js';
 import type { SharedOutcome, Task } from '../../base/contract/task.js';
 
 /** The queue of a task with an id. Both methods ignore a task that no longer waits there. */
@@ -29,7 +28,7 @@ interface SparedLeader {
  */
 export class Duplicates {
   protected readonly byId: Map<string, Flight> = new Map();
-  protected readonly byTask: IdMap<Flight> = new IdMap();
+  protected readonly byTask: Map<number, Flight> = new Map();
 
   get size(): number {
     return this.byId.size;

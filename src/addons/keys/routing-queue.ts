@@ -1,4 +1,3 @@
-import { IdMap } from '../../base/collections/id-map.js';
 import type { Marks, SharedOutcome, Task, WorkerId } from '../../base/contract/task.js';
 import type { FreeWorker, QueueKind, Routing, TaskQueue } from '../../base/contract/task-queue.js';
 import { LEVEL_MS } from '../../base/task-marks.js';
@@ -24,12 +23,12 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
   private readonly solver: string | undefined;
   private readonly router: Router;
   private readonly plan: PlanControl;
-  private readonly entries = new IdMap<Entry>();
+  private readonly entries = new Map<number, Entry>();
   private readonly limits: KeyLimits;
   private readonly offered = entryHeap(byRank);
   private readonly offeredAgain = entryHeap(byRank);
   private readonly answered = entryHeap(byArrival);
-  private readonly outcomes = new IdMap<SharedOutcome>();
+  private readonly outcomes = new Map<number, SharedOutcome>();
   private readonly places: ResultSlots | undefined;
   private readonly routing: Routing;
   /** Holds the tasks of `offered`, from the first task that has an affinity. */

@@ -1,5 +1,4 @@
 import { Heap } from './heap.js';
-import { IdMap } from './id-map.js';
 
 interface Entry {
   readonly id: number;
@@ -15,7 +14,7 @@ interface Entry {
  */
 export class IndexedPriorityQueue {
   /** Includes ids that were deleted and not forgotten, because most of them come back at once. */
-  private readonly entries = new IdMap<Entry>();
+  private readonly entries = new Map<number, Entry>();
   private readonly heap = new Heap<Entry>(goesBefore, (entry, at) => {
     entry.at = at;
   });

@@ -1,9 +1,8 @@
-import { IdMap } from '../../base/collections/id-map.js';
 import { onAbort } from '../../base/interop/abort-listeners.js';
 import type { Call } from '../../results/promise-sink.js';
 
 interface SignalCalls {
-  readonly indices: IdMap<true>;
+  readonly indices: Map<number, true>;
   /** Stops listening to the signal. */
   stopListening(): void;
 }
@@ -47,10 +46,10 @@ export class AbortableCalls {
   }
 
   private listen(signal: AbortSignal): SignalCalls {
-    const indices = new IdMap<true>();
+    const indices = new Map<number, true>();
     const stopListening = onAbort(signal, (reason) => {
       this.bySignal.delete(signal);
-      this.cancel(indices.ids(), reason);
+      this.cancel([...indices.keys()], reason);
     });
     const entry = { indices, stopListening };
     this.bySignal.set(signal, entry);

@@ -1,4 +1,3 @@
-import { IdMap } from '../../base/collections/id-map.js';
 import type { FeedId } from '../../base/contract/task.js';
 import type { EarlyEnd } from '../../quorum/early-end.js';
 import { RUN_FEED } from '../calls/run-calls.js';
@@ -12,7 +11,7 @@ export interface FeedsConfig extends FeedPool {
 
 /** The open streams of tasks of a pool. The scheduler of each is a member of the quorum. */
 export class Feeds {
-  private readonly open = new IdMap<FeedLifecycle>();
+  private readonly open = new Map<number, FeedLifecycle>();
   private readonly totals = new Map<FeedId, number>();
   private nextId: FeedId = RUN_FEED + 1;
   private droppedBefore = 0;

@@ -1,7 +1,6 @@
 import type { Entry } from '../../../src/addons/keys/entry.js';
 import { RoutingQueue } from '../../../src/addons/keys/routing-queue.js';
 import { WindowQueue } from '../../../src/addons/windows/window-queue.js';
-import { IdMap } from '../../../src/base/collections/id-map.js';
 import type { Task } from '../../../src/base/contract/task.js';
 import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
 import { ABANDONED, type Feed, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
@@ -57,7 +56,7 @@ export function copyPlan(state: PlanState): PlanState {
       tasksToUnlock: [],
     });
   }
-  const feeds: PlanState['feeds'] = new IdMap();
+  const feeds: PlanState['feeds'] = new Map();
   for (const [id, feed] of state.feeds) {
     const { lane, waiting } = tasksIn(feed.queue);
     const queue = new FifoQueue();

@@ -7,7 +7,7 @@ export function checkEnd(world: World): void {
   const facts = () => ({
     said: world.said,
     fates: world.books.fates,
-    plan: world.plan.feeds.ids(),
+    plan: [...world.plan.feeds.keys()],
     slots: world.crew.slots,
     members: world.workers.map(({ id, member, up }) => [id, member, up]),
   });

@@ -1,4 +1,3 @@
-import { IdMap } from '../../../base/collections/id-map.js';
 import { SortedIds } from '../../../base/collections/ids-by-load.js';
 import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
 import type { Rate } from '../../../base/contract/pool-options.js';
@@ -68,7 +67,7 @@ export interface PlanState extends Lane {
   serviceMs: number | undefined;
   /** Estimated time to send a task of the feed that was sent last, in ms. */
   sendMs: number | undefined;
-  readonly feeds: IdMap<Feed>;
+  readonly feeds: Map<number, Feed>;
   /** Number of turns so far, which is the turn of the feed that was served last. */
   turns: number;
   /**
@@ -144,7 +143,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     transitMs: 0,
     afterTasks,
     workers: new Map(),
-    feeds: new IdMap(),
+    feeds: new Map(),
     turns: 0,
     changed: { feeds: [], workers: [] },
     unranked: [],

@@ -1,4 +1,3 @@
-import { IdMap } from '../../../base/collections/id-map.js';
 import type { Task } from '../../../base/contract/task.js';
 
 /**
@@ -7,7 +6,7 @@ import type { Task } from '../../../base/contract/task.js';
  */
 export class Families {
   /** Nearly every task has no descendants and is stored without a `Set`. */
-  private readonly byIndex = new IdMap<Task | Set<Task>>();
+  private readonly byIndex = new Map<number, Task | Set<Task>>();
 
   get size(): number {
     return this.byIndex.size;
@@ -54,7 +53,7 @@ export class Families {
   /** Returns a copy in which each task is replaced by `convert(task)`. */
   map(convert: (task: Task) => Task): Families {
     const mapped = new Families();
-    for (const index of this.byIndex.ids()) this.each(index, (task) => mapped.add(convert(task)));
+    for (const index of this.byIndex.keys()) this.each(index, (task) => mapped.add(convert(task)));
     return mapped;
   }
 }
