@@ -25,7 +25,7 @@ export interface QueueControl<T = unknown> {
  * A rule of your own for the tasks that wait in a pool; see the option `policies`.
  *
  * Its methods run on the main thread while the pool decides, so keep them short. If one throws, the pool fails with that
- * error.
+ * error. A task is handed out only when a worker can start it, so tiny tasks become slower.
  *
  * @example
  * {@includeCode ../../examples/policies/max-wait.ts}
@@ -36,7 +36,7 @@ export interface QueuePolicy<T = unknown> {
   /** A task has left the queue: for a worker or a window, or because it has its outcome. */
   left?(task: QueuedTask<T>): void;
   /**
-   * Called whenever something has happened in the pool, before tasks are handed out.
+   * Called while tasks wait, before they are handed out: whenever a task has come or got its outcome, and when it is due.
    *
    * @returns the time of the next call at the latest, if the policy needs one. It counts only if it is after `now` and a
    * task waits.

@@ -1,7 +1,7 @@
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
-import { estimateBytes } from '../base/serialization/estimate-bytes.js';
+import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { Revoked } from '../base/wire/task-claims.js';
@@ -85,12 +85,17 @@ export class Dispatcher {
 
   /** True if no event is pending, every task has its outcome and no source can deliver more. */
   get isQuiet(): boolean {
-    return this.events.length === 0 && !this.loading?.events.length && isQuiet(this.state);
+    return this.events.length === 0 && (this.loading?.isEmpty ?? true) && isQuiet(this.state);
   }
 
   /** True if a worker still holds an abandoned lease, for example that of a cancelled task. */
   get hasAbandoned(): boolean {
     return hasAbandoned(this.state);
+  }
+
+  /** True while new feeds and calls wait for a policy. */
+  get isLoading(): boolean {
+    return this.loading !== undefined;
   }
 
   /** True if a worker holds a task. */
@@ -108,14 +113,16 @@ export class Dispatcher {
     this.feeds.set(config.id, ports);
     this.config.watch?.opened(config);
     this.apply({ type: 'feed-opened', feed: config });
+    // The stream takes its first tasks as it would with its policies, so that a drain or an overflow is no different.
+    if (this.loading && config.maxUnsettled > 0) ports.source.request(config.maxUnsettled);
   }
 
   /**
    * Processes an event. Events that arise while commands are executed are queued, and processed together afterwards.
    */
   apply(event: PlanEvent): void {
-    if (this.loading?.keeps(event, this.state)) return;
-    this.events.push(event);
+    if (this.loading) this.events = this.events.concat(this.loading.admit(event, this.state));
+    else this.events.push(event);
     this.flush();
   }
 
@@ -149,10 +156,12 @@ export class Dispatcher {
     this.together(() => {
       if ('error' in loaded) {
         // The tasks that have waited are cancelled in the plan that queues them.
-        this.events = this.events.concat(loading.events);
+        this.events = this.events.concat(loading.rounds().flat());
         return this.config.failed?.(loaded.error);
       }
       for (const policy of loaded.policies) this.addPolicy(policy);
+      // The plan does not know of the credits that new streams were given.
+      for (const [id, { source }] of this.feeds) if (!this.state.feeds.has(id)) source.revokeCredits?.();
       // New events wait behind this one, until all earlier ones are processed.
       this.apply({ type: 'woken' });
       for (const events of loading.rounds()) this.planAndCarryOut(events);
@@ -209,9 +218,12 @@ export class Dispatcher {
     }
     const known = this.state.feeds.get(feed);
     // A source that meets a large task delivers at once, so the last task counts.
-    const taskBytes = known?.byteLimit ? (ports?.sizeOf ?? estimateBytes)(values.at(-1)) : 0;
+    const taskBytes =
+      known?.byteLimit || (!known && this.loading) ? (ports?.sizeOf ?? estimateBytes)(values.at(-1)) : 0;
     // The credits of the source were meant for smaller tasks.
-    const hasGrown = known && taskBytes > known.taskBytes && isLimitedByBytes(known, taskBytes);
+    const hasGrown = known
+      ? taskBytes > known.taskBytes && isLimitedByBytes(known, taskBytes)
+      : taskBytes > SMALL_TASK_BYTES;
     const revoked = hasGrown ? ports?.source.revokeCredits?.() : undefined;
     this.apply({
       type: 'pulled',

@@ -32,7 +32,9 @@ export class UserPolicies implements Policy, QueueWatcher {
   }
 
   review(plan: PlanControl): void {
-    const { now } = plan.state;
+    const { now, changed } = plan.state;
+    // Otherwise a review that calls the pool would cause the next one, without end.
+    if (this.waiting.size === 0 || (changed.feeds.length === 0 && now < (this.dueAt ?? Infinity))) return;
     let isOpen = true;
     const control: QueueControl = {
       now,

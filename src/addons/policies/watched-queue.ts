@@ -29,8 +29,9 @@ export class WatchedQueue implements TaskQueue {
     return this.inner.returned;
   }
 
-  get startsAtOnce(): boolean | undefined {
-    return this.inner.startsAtOnce;
+  /** In a worker, a task would wait where no policy sees it. */
+  get startsAtOnce(): boolean {
+    return true;
   }
 
   get followsRoom(): boolean | undefined {

@@ -7,9 +7,10 @@ import type { PlanState } from './model/plan-state.js';
 import { expireOld } from './model/rate-limiter.js';
 import { updateTotals } from './model/running-totals.js';
 import type { AssignControl, Policy } from './policies/policy.js';
-import { assign, isRateLimited, prefetch, replenish } from './rules/assign.js';
+import { assign, isRateLimited, prefetch } from './rules/assign.js';
 import { revokeOverdue } from './rules/overdue-tasks.js';
 import { preemptForHead } from './rules/preempt-for-ordered-head.js';
+import { replenish } from './rules/pull.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
 import { earliest, scheduleWakeUp, stealWork } from './rules/work-stealing.js';
 

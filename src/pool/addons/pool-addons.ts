@@ -6,6 +6,7 @@ import { isThenable } from '../../base/interop/is-thenable.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { Policy } from '../../dispatch/plan/policies/policy.js';
 import { makeQueue } from '../../dispatch/queue/make-queue.js';
+import { refusal } from '../../platform/option-rules.js';
 import { FIFO } from '../calls/run-calls.js';
 import type { CheckedPoolOptions } from '../options/check-options.js';
 import { routingOf } from '../options/routing-option-rules.js';
@@ -19,6 +20,11 @@ let table = ADDONS;
 /** Lets all pools from now on take their add-ons from this table. */
 export function takeAddonsFrom(other: AddonTable): void {
   table = other;
+}
+
+function checkPolicy<P>(made: P): P {
+  if (typeof made === 'object' && made !== null && !isThenable(made)) return made;
+  throw refusal('policies', made, 'functions that each return an object with queued, left or review');
 }
 
 /** Knows which option needs which add-on, and gives a pool their policies when they are first needed. */
@@ -36,7 +42,7 @@ export class PoolAddons {
     this.intake = window && windowIntake(window);
     // The queue of the first policy is around those of all others.
     if (window) this.add('window', table.windows(), (Windows) => new Windows(window));
-    const own = policies?.map((make) => make());
+    const own = policies?.map((make) => checkPolicy(make()));
     if (own?.length) this.add('policies', table.policies(), (Policies) => new Policies(own));
   }
 

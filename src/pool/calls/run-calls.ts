@@ -79,7 +79,10 @@ export class RunCalls {
     this.dispatcher.together(() => {
       for (const index of aborted) {
         if (this.dispatcher.spares(this.feed, index, reason)) this.sink.rejectEarly(index, reason);
-        else indices.push(index);
+        else {
+          indices.push(index);
+          if (this.dispatcher.isLoading) this.sink.rejectEarly(index, reason);
+        }
       }
       this.dispatcher.apply({ type: 'tasks-cancelled', feed: this.feed, indices, reason, at: this.now() });
     });

@@ -5,6 +5,7 @@ import { afterEach, expect, test } from 'vitest';
 import { ADDONS, type AddonTable } from '../../../src/pool/addons/eager-addons.js';
 import { ADDONS as LAZY } from '../../../src/pool/addons/lazy-addons.js';
 import { takeAddonsFrom } from '../../../src/pool/addons/pool-addons.js';
+import { counted } from '../../support/pipes.js';
 
 afterEach(() => takeAddonsFrom(ADDONS));
 
@@ -91,4 +92,28 @@ test.each(['keys', 'windows', 'policies'] as const)('a page loads %s once, and t
   expect(loading).toBeInstanceOf(Promise);
   expect(await loading).toBe(ADDONS[name]());
   expect(LAZY[name]()).toBe(ADDONS[name]());
+});
+
+test.each(['terminate', 'cancel', 'abort'])('an add-on that never arrives does not hold up: %s', async (how) => {
+  const { pool, begun } = await started();
+  const abort = new AbortController();
+  const { signal } = abort;
+  const work = Promise.allSettled([pool.run('a', { key: 1, signal }), pool.map(['b'], { key: () => 1, signal })]);
+  if (how === 'abort') abort.abort();
+  else await (how === 'cancel' ? pool.close({ waiting: 'cancel' }) : pool.terminate());
+  expect(await work).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }]);
+  await pool.terminate();
+  expect(begun).toEqual(['first']);
+});
+
+test('a stream takes as many tasks as it would with its add-on, so a close finishes them', async () => {
+  const { pool, ends } = await started({ queueCapacity: 3 });
+  const endless = counted(Number.POSITIVE_INFINITY);
+  const short = pool.map(['a', 'b'], { key: () => 1 });
+  const long = pool.map(endless as never, { key: () => 1 }).catch(() => undefined);
+  const closed = pool.close();
+  ends.keys?.arrive();
+  expect(await short).toEqual(['A', 'B']);
+  await Promise.all([long, closed]);
+  expect(endless.pulled).toBe(4);
 });

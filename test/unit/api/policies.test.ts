@@ -137,3 +137,29 @@ describe('a policy', () => {
     expect(seen).toEqual([expect.stringContaining('Error: broken')]);
   });
 });
+
+test('no task waits in a worker, where a policy could not see it', async () => {
+  const outcomes = await outcomesOf('abcd', { batch: 4, policies: [maxWait(150)] });
+  expect(outcomes).toEqual(['A 2', 'dropped c 3', 'dropped d 3', 'B 4', 'end 4']);
+});
+
+test.each(['close', 'pause', 'resume', 'terminate'] as const)('a review may call %s', async (method) => {
+  let reviews = 0;
+  const review = () => void (++reviews < 100 && pool[method]());
+  const pool = openPool(slow(), { size: 1, policies: [() => ({ review })] });
+  const call = pool.run('a').catch(() => undefined);
+  await pass(1000);
+  expect(reviews).toBeLessThan(10);
+  await Promise.all([pool.terminate(), call, pass(1000)]);
+});
+
+test('a call rejects if the first review throws', async () => {
+  const pool = openPool(slow(), { size: 1, policies: [() => ({ review: () => JSON.parse('') })] });
+  await expect(pool.run('a')).rejects.toThrow(SyntaxError);
+  await Promise.all([pool.terminate(), pass(1000)]);
+});
+
+test.each([maxWait, async () => ({}), () => undefined])('a function that makes no policy is refused: %#', (make) => {
+  expect(() => openPool(slow(), { policies: [make as never] })).toThrow('policies must be functions that each return');
+  expect(vi.getTimerCount()).toBe(0);
+});

@@ -1,6 +1,5 @@
 import { changeFeed, markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
-import { retryDue } from '../model/keys-of-abandoned-tasks.js';
 import type { PlanState } from '../model/plan-state.js';
 import { recordConsumed } from '../model/result-bytes.js';
 import { newWorkerLedger } from '../model/worker-ledger.js';
@@ -9,6 +8,7 @@ import { cancelFeed, cancelTasks } from './on-cancel.js';
 import { cancelNotStarted } from './on-cancel-waiting.js';
 import { addRestored, addTasks, drainFeed, endSource, openFeed, resize } from './on-feed-input.js';
 import { onPartialResults } from './on-partial-results.js';
+import { retryDue } from './on-retry-due.js';
 import { onTasksReturned } from './on-tasks-returned.js';
 import { onTimeout } from './on-timeout.js';
 import { chargeLoss, onWorkerLost } from './on-worker-lost.js';

@@ -1,7 +1,6 @@
 import type { LeaseId, Task } from '../../../base/contract/task.js';
 import { NO_KEY } from '../../../base/task-marks.js';
 import { changeFeed } from './change-tracking.js';
-import type { OwnTask } from './own-task.js';
 import type { Feed, PlanState, WorkerLedger } from './plan-state.js';
 
 /**
@@ -50,26 +49,8 @@ export function settleKeys(feed: Feed, tasks: readonly Task[]): void {
   feed.queue.settled(feed.lockedKeys.size === 0 ? tasks : tasks.filter((task) => !feed.lockedKeys.has(task)));
 }
 
-/**
- * Queues a task whose delay is over. If its previous attempt may still be running, the task waits until its key
- * is unlocked.
- */
-export function retryDue(state: PlanState, task: OwnTask): void {
-  const feed = changeFeed(state, task.feed);
-  if (!feed?.waitingRetry.has(task)) return;
-  const held = feed.lockedKeys.get(task);
-  if (held) held.isDue = true;
-  else if (feed.delayed?.has(task)) {
-    const marks = feed.delayed.get(task);
-    feed.delayed.delete(task);
-    if (marks === 'parked') return putBack(feed, task);
-    task.queuedAt = state.now;
-    feed.queue.push(task, marks);
-    feed.waitingRetry.delete(task);
-  } else putBack(feed, task);
-}
-
-function putBack(feed: Feed, task: Task): void {
+/** Queues a task that has waited for its retry. */
+export function putBack(feed: Feed, task: Task): void {
   feed.waitingRetry.delete(task);
   feed.queue.putBack([task]);
 }

@@ -3,10 +3,11 @@ import type { FeedId, LeaseId, SharedOutcome, Task, WorkerId } from '../../../ba
 import { taskError } from '../../task-errors.js';
 import { apply } from '../events/apply.js';
 import { failForGood } from '../events/fail-attempt.js';
+import { retryDue } from '../events/on-retry-due.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
-import { lockKeys, retryDue } from '../model/keys-of-abandoned-tasks.js';
+import { lockKeys } from '../model/keys-of-abandoned-tasks.js';
 import { serves } from '../model/lanes.js';
 import { abandonLeases, assignLeases, recordLeases, refundTasks, settleLeases } from '../model/leases.js';
 import type { OwnTask } from '../model/own-task.js';

@@ -4,23 +4,15 @@ import { markFeedChanged, markWorkerChanged } from '../model/change-tracking.js'
 import type { Command } from '../model/events-and-commands.js';
 import { allLanes, nextLane, serves, usesLabels } from '../model/lanes.js';
 import { assignLeases, extendBusyEstimate, recordLeases } from '../model/leases.js';
-import {
-  type Feed,
-  forgetMoving,
-  type PlanState,
-  sourceDemand,
-  unsettled,
-  type WorkerLedger,
-} from '../model/plan-state.js';
+import { type Feed, forgetMoving, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { recordAssigned, remainingByRate } from '../model/rate-limiter.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued, updateWorkerTotals } from '../model/running-totals.js';
-import { solverLedger } from '../model/solver-ledger.js';
 import { allowance, parks, reportLeased } from '../policies/ask-policies.js';
 import { batchFor, hasPrefetchRoom } from './batch-size.js';
 import { mostUrgent } from './call-priority.js';
 import { coalesceSmallBatches } from './coalesce-small-batches.js';
-import { chargeEstimate, nextFeed, removeFromRanking, updateRanking } from './fairness.js';
+import { chargeEstimate, nextFeed, updateRanking } from './fairness.js';
 import { hasReadyFeed, hasReadyTask, nextReadyTask, workersBelow } from './ready-tasks.js';
 import { grantResultCredit } from './result-credit.js';
 
@@ -80,23 +72,6 @@ function offerRound(state: PlanState, minLoad: number, loadLimit: number, comman
   return round;
 }
 
-/** Requests tasks from the sources of changed feeds that have room, and reports feeds that are over. */
-export function replenish(state: PlanState, commands: Command[]): void {
-  const { feeds } = state.changed;
-  for (const feed of feeds) {
-    if (feed.sourceOpen) {
-      const count = sourceDemand(feed);
-      if (count <= 0) continue;
-      feed.credits += count;
-      feed.pendingPulls++;
-      commands.push({ type: 'pull', feed: feed.id, count });
-    } else if (unsettled(feed) === 0) {
-      closeFeed(state, feed);
-      commands.push({ type: 'feed-over', feed: feed.id, counts: feed });
-    }
-  }
-}
-
 /** True if a task could be handed out now but for the rate limit. */
 export function isRateLimited(state: PlanState): boolean {
   return (
@@ -105,17 +80,6 @@ export function isRateLimited(state: PlanState): boolean {
     remainingByRate(state.rateLimiter) === 0 &&
     allLanes(state).some((lane) => hasReadyFeed(state, lane))
   );
-}
-
-const COUNTER_NAMES = ['pulled', 'enqueued', 'done', 'failed', 'cancelled', 'retried'] as const;
-
-function closeFeed(state: PlanState, feed: Feed): void {
-  state.feeds.delete(feed.id);
-  removeFromRanking(state, feed);
-  state.emittingOrderedFeeds.delete(feed.id);
-  for (const key of COUNTER_NAMES) state.closedFeedCounts[key] += feed[key];
-  const ofSolver = solverLedger(state, feed.solver);
-  if (ofSolver) for (const key of COUNTER_NAMES) ofSolver.closedFeedCounts[key] += feed[key];
 }
 
 /**
