@@ -48,6 +48,11 @@ export class Sharing {
     this.carryOut(this.planning.pulled(feed, ...values));
   }
 
+  /** Ends the source of a feed. That plan, too, may hand out tasks. */
+  end(feed: number): void {
+    this.carryOut(this.planning.ended(feed));
+  }
+
   /** Processes the next answer and returns its feed. */
   step(): number {
     const [id, hand] = this.nextToAnswer();

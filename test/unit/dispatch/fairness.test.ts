@@ -87,7 +87,7 @@ describe('streams that always have something waiting', () => {
             sharing.planning.feed(feed).draining = true;
             do sharing.step();
             while (sharing.planning.feed(feed).done === 0);
-            sharing.planning.ended(feed);
+            sharing.end(feed);
           }
           expect((sharing.given.get(1) ?? 0) / (sharing.now * workers)).toBeGreaterThan(0.4);
         }),
