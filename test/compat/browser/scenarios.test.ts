@@ -120,8 +120,8 @@ async function runScenario(page: Page, name: string): Promise<{ value: unknown }
 
 test('nothing of Node is in the bundles', () => {
   const { page, workers } = bundlesOf(built);
-  // The second is what runs a worker without a thread; no page loads it for workers that are threads.
-  expect(page).toHaveLength(2);
+  // The page, the bundler's runtime, and what is loaded on demand: three policies, and what runs a worker without a thread.
+  expect(page).toHaveLength(6);
   expect(workers).toHaveLength(6);
   for (const code of [...page, ...workers]) expect(code).not.toMatch(LEAKED);
 });

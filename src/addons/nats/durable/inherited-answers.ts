@@ -88,8 +88,7 @@ export class InheritedAnswers {
     const { ledger } = this;
     const { attempts = 0, losses = 0, history: stored, given = 0, begun = 0 } = ledger.notes.get(name) ?? {};
     const history = stored ? [...decodeFailure({ ...stored, task: value })] : [];
-    const task = { index: ledger.indexOf(name), value, attempts, losses } as Task &
-      Record<'attempts' | 'losses', number>;
+    const task = { index: ledger.indexOf(name), value, attempts, losses } as { -readonly [K in keyof Task]: Task[K] };
     const isSpent = options.rerun === 'fail' && given > 0;
     // The results that it gave before it failed were not all taken, and only another attempt delivers them.
     const failures = found?.parts.has(given) && !isSpent ? [] : [...(found?.failures ?? [])];

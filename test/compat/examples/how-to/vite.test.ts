@@ -14,7 +14,8 @@ test('Vite bundles the app and its worker, and nothing of Node with them', async
   const scripts = readdirSync(join(outDir, 'assets')).filter((name) => name.endsWith('.js'));
   // What runs a worker without a thread is in a file of its own, which this page never loads.
   const names = scripts.map((name) => name.replace(/-[\w-]{8}\.js$/, '')).sort();
-  expect(names).toEqual(['eager-inline', 'index', 'primes.worker']);
+  const onDemand = ['eager-inline', 'key-policy', 'user-policies', 'window-policy'];
+  expect(names).toEqual([...onDemand, 'index', 'primes.worker', 'rolldown-runtime'].sort());
   for (const name of scripts)
     expect(readFileSync(join(outDir, 'assets', name), 'utf8')).not.toMatch(/["']node:|__vite-browser-external/);
 });
