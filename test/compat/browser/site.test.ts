@@ -130,7 +130,7 @@ test('the menu of a phone opens and closes by keyboard', async () => {
 
 test.each([
   ['retry', /^documents\//],
-  ['transfer', /^documents\//],
+  ['transfer', /^functions\/rearguard_worker\.transfer/],
   ['timeout', /^documents\//],
   ['express', /^documents\/Use_it_in_an_Express/],
   ['backpressure', /^documents\//],
