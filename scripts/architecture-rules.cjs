@@ -20,7 +20,7 @@ const ADDONS = {
   windows: [],
   policies: [],
   journal: [],
-  nats: ['journal', 'keys'],
+  nats: ['journal'],
   monitor: [],
   plugin: [],
   testing: [],

@@ -31,7 +31,7 @@ export { makeSink, type ResultConsumer } from '../results/make-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { selectSolver } from '../worker/select-solver.js';
 export { windowSolver } from '../worker/window-solver.js';
-export { ADDONS } from './addons/eager-addons.js';
+export { ADDONS, type DuplicateQueue, Duplicates, KeyPolicy } from './addons/eager-addons.js';
 export { takeAddonsFrom } from './addons/pool-addons.js';
 export { drainOnSignals } from './api/drain-on-signals.js';
 export type { NamedPool } from './api/named-pool.js';

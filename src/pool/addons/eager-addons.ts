@@ -2,6 +2,10 @@ import { KeyPolicy } from '../../addons/keys/key-policy.js';
 import { UserPolicies } from '../../addons/policies/user-policies.js';
 import { WindowPolicy } from '../../addons/windows/window-policy.js';
 
+// Limits across machines build on those of one pool.
+export { type DuplicateQueue, Duplicates } from '../../addons/keys/duplicates.js';
+export { KeyPolicy };
+
 type Load<Addon> = () => Addon | Promise<Addon>;
 
 /** The add-ons that a pool loads by option. */

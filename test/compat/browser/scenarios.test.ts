@@ -34,7 +34,7 @@ const lost = (reason: string, more = {}) =>
 const FIREFOX_REJECTION = /^Odd: rejected$/;
 
 /** Modules of Node, or what Vite puts in their place; not the other script of the page. */
-const LEAKED = /["'`]node:|__vite-browser-external|\brequire\(["'`]|from ?["'`](?!\.\/)/;
+const LEAKED = /["'`]node:|__vite-browser-external|\brequire\(["'`]|(?<!["'`])from ?["'`](?!\.\/)/;
 
 /** What a scenario returned or threw, and what the page complained of meanwhile. */
 interface Outcome {

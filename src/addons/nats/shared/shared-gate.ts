@@ -5,6 +5,7 @@ import { refusal } from '../../../platform/option-rules.js';
 import {
   type Dispatcher,
   type FeedView,
+  KeyPolicy,
   type PlanControl,
   type PlanView,
   type Policy,
@@ -12,7 +13,6 @@ import {
   taskOf,
   type WorkerView,
 } from '../../../pool/extension.js';
-import { KeyPolicy } from '../../keys/key-policy.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import type { CheckedShared } from '../options/shared-limits.js';
 import { type Permit, Permits } from './permits.js';
