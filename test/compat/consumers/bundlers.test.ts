@@ -1,11 +1,13 @@
 // The examples of docs/guides/bundlers.md, built with the packed package. What comes out runs in a folder without packages.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Browser } from 'playwright-core';
-import { createServer, preview } from 'vite';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { preview } from 'vite';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startBrowser } from '../browser/support/browsers.js';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 import { buildAlone, codeIn, copyExample, platformOf, run } from './build-app.js';
@@ -42,11 +44,14 @@ async function openPage(url: string): Promise<string> {
   const page = await browser.newPage();
   // In CI, this browser runs at a low priority.
   page.setDefaultTimeout(180_000);
-  const scripts: Promise<string>[] = [];
+  const scripts: Promise<string | undefined>[] = [];
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error)));
-  page.on('response', (response) => {
-    if (response.request().resourceType() === 'script') scripts.push(response.text().catch(() => ''));
+  // Not `response`: Playwright 1.64 never settles `text()` if the worker that asked is gone before the body has come.
+  page.on('requestfinished', (request) => {
+    if (request.resourceType() !== 'script') return;
+    const text = request.response().then((response) => response?.text());
+    scripts.push(text.catch(() => ''));
   });
   try {
     await page.goto(url);
@@ -134,13 +139,12 @@ describe('the dev server of Vite', () => {
   });
 
   it('serves a page that runs, with the half for browsers', async () => {
-    const server = await createServer({ root: join(app, 'page'), configFile: false, server: { port: 0, hmr: false } });
-    await server.listen();
-    try {
-      expect(platformOf(await openPage(server.resolvedUrls?.local[0] ?? ''))).toBe('browser');
-    } finally {
-      await server.close();
-    }
+    // In a process of its own: Vite's `close()` can wait for ever while it bundles dependencies.
+    const program = fileURLToPath(new URL('./vite-dev-page.mjs', import.meta.url));
+    const server = spawn(process.execPath, [program], { cwd: app, stdio: ['ignore', 'pipe', 'inherit'] });
+    onTestFinished(() => void server.kill('SIGKILL'));
+    const [address] = await once(server.stdout, 'data');
+    expect(platformOf(await openPage(String(address).trim()))).toBe('browser');
   });
 
   it('runs a program for Node', async () => {
