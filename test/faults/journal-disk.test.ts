@@ -130,11 +130,14 @@ it.each([
   const { run, path } = job({ scheduler: numbered(5) });
   await run();
   const lines = readFileSync(path, 'utf8').split('\n');
-  lines[3] = broken(lines[3] as string);
+  // In a slow run, records of what the consumer has taken stand between the outcomes.
+  const place = lines.findIndex((line) => line.startsWith('{"n":2,'));
+  const problem = `line ${place + 1} is no whole record`;
+  lines[place] = broken(lines[place] as string);
   writeFileSync(path, lines.join('\n'));
-  expect(String((await run()).error)).toMatch(/^JournalError: the journal .* is damaged: line 4 is no whole record/);
-  await expect(readJournal(path).summary()).rejects.toThrow('line 4 is no whole record');
-  writeFileSync(path, lines.filter((_, at) => at !== 3).join('\n'));
+  expect(String((await run()).error)).toMatch(new RegExp(`^JournalError: the journal .* is damaged: ${problem}`));
+  await expect(readJournal(path).summary()).rejects.toThrow(problem);
+  writeFileSync(path, lines.filter((_, at) => at !== place).join('\n'));
   expect(await run()).toMatchObject({ ran: [2], error: undefined });
 });
 
