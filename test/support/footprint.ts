@@ -26,6 +26,9 @@ function surplus(before: Record<string, number>): Record<string, number> {
 /** A joined thread stays visible in `/proc` until the kernel removes it, which takes a while on a busy machine. */
 const PATIENCE_MS = 5_000;
 
+/** A clock that a test has replaced is still in place in `afterEach`: `onTestFinished` comes later. */
+const realNow = performance.now.bind(performance);
+
 /** Checks after each test that there are no more threads, ports, timers and listeners than before it. A closed port needs a turn or two of the event loop to disappear. */
 export function expectNothingLeftBehind(): void {
   let before: Record<string, number>;
@@ -34,8 +37,8 @@ export function expectNothingLeftBehind(): void {
     before = footprint();
   });
   afterEach(async () => {
-    const until = performance.now() + PATIENCE_MS;
-    while (Object.keys(surplus(before)).length > 0 && performance.now() < until) await turn();
+    const until = realNow() + PATIENCE_MS;
+    while (Object.keys(surplus(before)).length > 0 && realNow() < until) await turn();
     expect(surplus(before)).toEqual({});
   });
 }
