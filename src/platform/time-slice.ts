@@ -17,12 +17,15 @@ export class TimeSlice {
   private stride = 1;
   private untilCheck = 1;
   private left = MAX_VALUES;
+  private leftWhenTimed = MAX_VALUES;
 
   constructor(env: Pick<EventLoop, 'now'>) {
     this.env = env;
   }
 
-  begin(): void {
+  /** The clock does not end the slice before it has `atLeast` values. */
+  begin(atLeast = 0): void {
+    this.leftWhenTimed = MAX_VALUES - atLeast;
     this.began = this.env.now();
     this.checked = this.began;
     this.stride = 1;
@@ -48,6 +51,6 @@ export class TimeSlice {
     this.stride = now - this.checked < SLOW_MS ? Math.min(this.stride * 2, MAX_STRIDE) : 1;
     this.untilCheck = this.stride;
     this.checked = now;
-    return now - this.began >= SLICE_MS;
+    return now - this.began >= SLICE_MS && this.left <= this.leftWhenTimed;
   }
 }

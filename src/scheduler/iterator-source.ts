@@ -76,7 +76,8 @@ export class IteratorSource<T> implements Source {
 
   private pullForOneSlice(): void {
     this.pulling = true;
-    this.turn.begin();
+    // An array, set or map is never slow. If a stall of the machine ended the slice, a close that follows would cut it short.
+    this.turn.begin(this.isOwn ? this.credits : 0);
     this.largest = SMALL_TASK_BYTES;
     let stop: Stop = 'no credit';
     while (this.phase === 'open' && this.credits > 0 && stop !== 'turn over') stop = this.pullArray();

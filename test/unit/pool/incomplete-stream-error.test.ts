@@ -1,7 +1,7 @@
 import { fromDemand, type Outcome, openPool, PoolClosedError, type Scheduler, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
-import { describe, expect, test } from 'vitest';
+import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
 
 const twice = inlineWorker((n: number) => n * 2);
@@ -172,6 +172,24 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
     const { error, results } = await close(scheduler());
     expect(error).toMatchObject({ name: 'PoolClosedError', pulled: results.length, done: results.length });
   });
+
+  test.each([1, 10_000])(
+    'an array that fits is taken whole although the machine stalls: %i characters',
+    async (size) => {
+      let ms = Date.now();
+      const clock = vi.spyOn(asyncScheduler, 'now').mockImplementation(() => (ms += 5));
+      onTestFinished(() => clock.mockRestore());
+      const own = openPool(
+        inlineWorker((text: string) => text[0]),
+        { size: 1 },
+      );
+      const results = own.map([...'abc'].map((letter) => letter.repeat(size)));
+      const closed = own.close();
+      clock.mockRestore();
+      expect(await results).toEqual([...'abc']);
+      await closed;
+    },
+  );
 
   test('an iterator in the hands of somebody else loses nothing', async () => {
     const iterator = [first, second, third].values();
