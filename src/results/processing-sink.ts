@@ -1,4 +1,5 @@
-import type { FailedAttempt } from '../base/contract/outcome.js';
+import type { NextObserver } from 'rxjs';
+import type { DeadLetter, FailedAttempt } from '../base/contract/outcome.js';
 import type { SolveOptions } from '../base/contract/pool-options.js';
 import { CallQueue } from './call-queue.js';
 import { type Delivery, delivery, timeAt } from './delivery.js';
@@ -9,7 +10,7 @@ type Options = SolveOptions<unknown, unknown>;
 
 export interface Processing {
   readonly processResult: Options['processResult'];
-  readonly deadLetters: Options['deadLetters'];
+  readonly deadLetters: NextObserver<DeadLetter<unknown>> | undefined;
   readonly onOutcome: Options['onOutcome'];
   readonly processConcurrency: number;
   readonly ordered: boolean;

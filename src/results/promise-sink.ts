@@ -22,6 +22,8 @@ export interface Call {
   readonly transfer: TransferList | undefined;
   /** Milliseconds that an attempt may run. */
   readonly timeout: number | undefined;
+  /** Number of workers that may be lost under its task. Default: that of the feed. */
+  readonly maxAttempts?: number | undefined;
   /** Returns the milliseconds until the next attempt, or undefined if there is none. May throw. */
   retryAfter(task: Task, thrown: unknown): number | undefined;
 }

@@ -151,4 +151,12 @@ describeBoth((hire) => {
     expect(await call).toBe('enough');
     await crew.seen('abort');
   });
+
+  it('lets a call say how many workers it may lose', async () => {
+    const pool = hire().open();
+    await expect(pool.run({ n: 0, fault: 'exit', times: 1 }, { maxAttempts: 1 })).rejects.toMatchObject({
+      name: 'WorkerLostError',
+      message: expect.stringContaining('1 of 1 lost workers'),
+    });
+  });
 });

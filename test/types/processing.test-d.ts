@@ -65,6 +65,8 @@ pool.solve(['a'], {
   deadLetters: { next: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() },
 });
 of('a').pipe(solveWith(length, { deadLetters: new Subject<DeadLetter<string>>(), key: (task) => task.length }));
+pool.solve(['a'], { retry: 3, deadLetters: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() });
+pool.run('a', { retry: 3, maxAttempts: 1 });
 // @ts-expect-error: tasks are texts
 pool.solve(['a'], { key: (task: number) => task });
 // @ts-expect-error: a priority is a number

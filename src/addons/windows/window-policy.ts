@@ -138,7 +138,7 @@ function onLost(
   const blamed = running ? held.filter(({ leases }) => running.includes(leases[0])) : held;
   const isKnown = running !== undefined || held.length === 1;
   plan.apply({ ...event, running: isKnown ? blamed.flatMap(({ leases }) => leases) : undefined });
-  const attemptsLeft = (task: Task): number => feedOf(plan, task).maxAttempts - task.losses;
+  const attemptsLeft = (task: Task): number => (task.maxAttempts ?? feedOf(plan, task).maxAttempts) - task.losses;
   for (const window of held) {
     const suspects = plan.tasksOf(worker, window).filter((task) => task.suspect && attemptsLeft(task) > 0);
     regroup(plan, suspects, window.isSuspect || suspects.some((task) => attemptsLeft(task) === 1));

@@ -336,11 +336,11 @@ export interface SolveOptions<T, R, P = R> {
    */
   readonly solver?: string | undefined;
   /**
-   * Receives each task that failed for good; the stream then continues without it. If `next` returns a promise, it
-   * is awaited like that of `processResult`. What it throws errors the stream. Default: the first failed task errors
-   * the stream, unless there is `onOutcome`.
+   * A function, or an observer such as a `Subject`, that receives each task that failed for good; the stream then
+   * continues without it. If the function or `next` returns a promise, it is awaited like that of `processResult`. What
+   * it throws errors the stream. Default: the first failed task errors the stream, unless there is `onOutcome`.
    */
-  readonly deadLetters?: NextObserver<DeadLetter<T>> | undefined;
+  readonly deadLetters?: ((letter: DeadLetter<T>) => unknown) | NextObserver<DeadLetter<T>> | undefined;
   /**
    * Processes each result before it is emitted, for example to save it. The return value is emitted in place of the
    * result; a promise is awaited first. If a task has several results, each of them is processed. What it throws errors
@@ -520,8 +520,9 @@ export interface SolveOptions<T, R, P = R> {
    */
   readonly on?: string | undefined;
   /**
-   * Whether and how failed tasks are retried. What `delay` or `when` throws errors the stream. Default: failed tasks
-   * are not retried.
+   * Whether and how failed tasks are retried. A whole number from 0 counts retries, as in `retry(3)` of RxJS: 3 is short
+   * for `{ attempts: 4 }`, and 0 means none. What `delay` or `when` throws errors the stream. A `RetryAfterError` does not
+   * count, and needs no `retry`. Default: failed tasks are not retried.
    *
    * ```marbles
    * retry: b fails twice, and waits without a worker
@@ -531,7 +532,7 @@ export interface SolveOptions<T, R, P = R> {
    * pool$      --A-------C---------(B|)
    * ```
    */
-  readonly retry?: Retry<T> | undefined;
+  readonly retry?: number | Retry<T> | undefined;
   /** Cancels this stream when it is aborted. The stream then errors with the reason of the signal. */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -624,9 +625,15 @@ export interface TaskOptions<T = unknown> {
   readonly timeout?: number | undefined;
   /**
    * Whether and how the task is retried if it fails. `run` rejects with the error of the last attempt, or with what
-   * `delay` or `when` throws. Works like `SolveOptions.retry`. Default: it is not retried.
+   * `delay` or `when` throws. Works like `SolveOptions.retry`: 3 means three retries, so four attempts. Default: it is
+   * not retried.
    */
-  readonly retry?: Retry<T> | undefined;
+  readonly retry?: number | Retry<T> | undefined;
+  /**
+   * Number of workers that may be lost while they run the task or one of its child tasks, a whole number from 1. Works
+   * like `SolveOptions.maxAttempts`: with 1, the task is not run again after a loss. Default 3.
+   */
+  readonly maxAttempts?: number | undefined;
   /**
    * Calls of one solver with the same key start in order, within the limits of `OpenPoolOptions.perKey`: by default one at
    * a time. Any value but a function, compared as in a `Map`. Tasks of streams and child tasks do not count. Default: no limit.

@@ -74,6 +74,8 @@ export interface Task extends KeyAndPriority {
   readonly attempts: number;
   /** Number of attempts that ended with the loss of their worker. */
   readonly losses: number;
+  /** Number of lost workers after which it fails. Only set if a call has a limit of its own; else that of the feed holds. */
+  readonly maxAttempts?: number;
   /** The task may have crashed a worker, so it runs alone from now on. */
   readonly suspect: boolean;
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */

@@ -5,7 +5,7 @@ import { captureContext } from '#platform';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type { Outcome } from '../../base/contract/outcome.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
-import type { PayloadOptions, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
+import type { PayloadOptions, Retry, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
@@ -35,7 +35,10 @@ const PROFILE_RULES: Rules<{ readonly ms: number; readonly worker?: number | und
   worker: or(whole(1)),
 };
 
-const NO_OPTIONS: TaskOptions<never> = {};
+/** The options of a call once they are checked, which spells `retry` out. */
+type CallOptions<T> = Omit<TaskOptions<T>, 'retry'> & { readonly retry?: Retry<T> | undefined };
+
+const NO_OPTIONS: CallOptions<unknown> = {};
 
 declare const crew: unique symbol;
 
@@ -82,10 +85,10 @@ export class Pool<T, R> implements AsyncDisposable {
   readonly core: PoolCore;
   private byName: object | undefined;
   private readonly streams: Streams<T, R>;
-  private readonly check: (options: TaskOptions<T> | undefined) => TaskOptions<T>;
+  private readonly check: (options: TaskOptions<T> | undefined) => CallOptions<T>;
 
   /** @internal */
-  constructor(core: PoolCore, streams: Streams<T, R>, check: (options: TaskOptions<T> | undefined) => TaskOptions<T>) {
+  constructor(core: PoolCore, streams: Streams<T, R>, check: (options: TaskOptions<T> | undefined) => CallOptions<T>) {
     this.core = core;
     this.streams = streams;
     this.check = check;
@@ -171,7 +174,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * @returns a promise of the result. It rejects with one of these:
    * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
-   * - `WorkerLostError`: three workers were lost while they ran the task.
+   * - `WorkerLostError`: `maxAttempts` workers were lost while they ran the task.
    * - `SpawnError`: no worker could be started.
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
@@ -185,7 +188,7 @@ export class Pool<T, R> implements AsyncDisposable {
   run(task: T, options?: TaskOptions<T>): Promise<R> {
     return new Promise<R>((resolve, reject) => {
       const checked = options === undefined ? NO_OPTIONS : this.check(options);
-      const { solver, signal, transfer, timeout, retry, delay, on, onProgress } = checked;
+      const { solver, signal, transfer, timeout, retry, maxAttempts, delay, on, onProgress } = checked;
       const inContext = (retry ?? onProgress) && captureContext();
       this.core.call(task, {
         delay,
@@ -195,6 +198,7 @@ export class Pool<T, R> implements AsyncDisposable {
         signal,
         transfer,
         timeout,
+        maxAttempts,
         marks: options && callMarks(checked),
         retryAfter: (task, thrown) => inContext?.(() => retryAfter(retry, task, thrown)),
         resolve: resolve as (value: unknown) => void,

@@ -12,7 +12,7 @@ import { AbortableCalls } from './abort-calls.js';
 export const RUN_FEED: FeedId = 0;
 export const NO_SOURCE: Source = { request: () => undefined, close: () => undefined, dropped: 0 };
 export const FIFO: QueueKind = { ranked: false, keyed: false, ordered: false };
-/** Number of workers that may be lost while they run the same `run()` call. */
+/** Number of workers that may be lost while they run the same `run()` call, unless the call says otherwise. */
 const CALL_ATTEMPTS = 3;
 
 /** Runs all single tasks of one solver (`run()` calls) as one feed, which is opened by the first call. */
@@ -68,6 +68,7 @@ export class RunCalls {
       timeout,
       transfer,
       delay: call.delay,
+      maxAttempts: call.maxAttempts,
       cancellable: signal !== undefined || call.progress !== undefined,
       at: this.now(),
     });

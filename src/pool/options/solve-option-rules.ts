@@ -1,3 +1,5 @@
+import type { NextObserver } from 'rxjs';
+import type { DeadLetter } from '../../base/contract/outcome.js';
 import type { Rerun, Retry, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
 import type { Overflow } from '../../base/contract/source.js';
 import { OptionError } from '../../base/errors/error-classes.js';
@@ -7,6 +9,8 @@ import {
   callable,
   flag,
   isDuration,
+  isRecord,
+  isWhole,
   LONGEST_MS,
   milliseconds,
   need,
@@ -24,9 +28,11 @@ import { checkRouting, routingRules } from './routing-option-rules.js';
 
 /** `SolveOptions` with their defaults. */
 export type CheckedSolveOptions<T, R> = Checked<
-  Omit<SolveOptions<T, R>, 'overflow'>,
+  Omit<SolveOptions<T, R>, 'overflow' | 'retry' | 'deadLetters'>,
   'resultCapacity' | 'resultBytes' | 'maxAttempts' | 'ordered' | 'processConcurrency' | 'rerun'
 > & {
+  readonly retry: Retry<T> | undefined;
+  readonly deadLetters: NextObserver<DeadLetter<T>> | undefined;
   /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
   readonly growsWithSlots?: boolean | undefined;
   readonly overflow: Overflow & { readonly strategy: NonNullable<Overflow['strategy']> };
@@ -54,8 +60,8 @@ const abortSignal: Rule<AbortSignal> = (given, option) => {
   throw refusal(option, given, wanted);
 };
 
-const retry = <T>(): Rule<Retry<T>> =>
-  nested<Retry<T>>({
+const retry = <T>(): Rule<Retry<T>> => {
+  const rule = nested<Retry<T>>({
     attempts: whole(1),
     delay: or(
       need<NonNullable<Retry<T>['delay']>>(
@@ -66,6 +72,18 @@ const retry = <T>(): Rule<Retry<T>> =>
     ),
     when: or(callable<NonNullable<Retry<T>['when']>>()),
   });
+  return (given, option) => {
+    if (isRecord(given)) return rule(given, option);
+    if (isWhole(given, 0)) return { attempts: given + 1, delay: 0, when: undefined };
+    throw refusal(option, given, 'a whole number of retries from 0, or { attempts, delay, when }');
+  };
+};
+
+const observer = <V>(given: unknown, option: string): NextObserver<V> => {
+  if (typeof (given as { next?: unknown } | null)?.next === 'function') return given as NextObserver<V>;
+  if (typeof given === 'function') return { next: (value) => given(value) };
+  throw refusal(option, given, 'a function, or an observer with a next function');
+};
 
 /** A time, or a function that returns one. The function is wrapped, so that what it returns is checked too. */
 const timeLimit =
@@ -98,9 +116,7 @@ export function checkCombination<
 /** The rules for the options of one stream of tasks. */
 export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   solver: or(text),
-  deadLetters: or(
-    need('an observer with a next function', (given: { next?: unknown } | null) => typeof given?.next === 'function'),
-  ),
+  deadLetters: or(observer<DeadLetter<T>>),
   processResult: or(callable()),
   resultCapacity: or(whole(1), 1024),
   resultBytes: or(byteCount, 64 * 2 ** 20),
@@ -128,7 +144,9 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
 });
 
 /** Options of one task, with their defaults. */
-export type CheckedTaskOptions<T = unknown> = Checked<TaskOptions<T>, 'transfer'>;
+export type CheckedTaskOptions<T = unknown> = Checked<Omit<TaskOptions<T>, 'retry'>, 'transfer'> & {
+  readonly retry: Retry<T> | undefined;
+};
 
 type CommonTaskOption = 'solver' | 'signal' | 'timeout' | 'retry' | 'transfer';
 
@@ -157,6 +175,7 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   id: or(text),
   priority: or(need('a finite number', Number.isFinite)),
   delay: or(nonNegativeMs),
+  maxAttempts: or(whole(1)),
   on: or(label),
   onProgress: or(callable()),
 });

@@ -385,12 +385,16 @@ test('an option of a pool that cannot be read is refused', () => {
 
 describe('a wrong option of a stream is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
-    [{ deadLetters: null }, 'deadLetters', 'deadLetters must be an observer with a next function: got null'],
-    [{ deadLetters: () => {} }, 'deadLetters', 'deadLetters must be an observer with a next function: got a function'],
+    [
+      { deadLetters: null },
+      'deadLetters',
+      'deadLetters must be a function, or an observer with a next function: got null',
+    ],
+    [{ deadLetters: 1 }, 'deadLetters', 'deadLetters must be a function, or an observer with a next function: got 1'],
     [
       { deadLetters: { error() {} } },
       'deadLetters',
-      'deadLetters must be an observer with a next function: got { error: a function }',
+      'deadLetters must be a function, or an observer with a next function: got { error: a function }',
     ],
     [{ processResult: true }, 'processResult', 'processResult must be a function: got true'],
     [{ transferTask: [] }, 'transferTask', 'transferTask must be a function: got []'],
@@ -430,7 +434,11 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     [{ timeout: 0 }, 'timeout', `timeout ${MS} 0`],
     [{ timeout: Number.POSITIVE_INFINITY }, 'timeout', `timeout ${MS} Infinity`],
     [{ timeout: '5s' }, 'timeout', `timeout ${MS} "5s"`],
-    [{ retry: 3 }, 'retry', 'retry must be an object: got 3'],
+    ...[-1, 1.5, Number.NaN, Number.POSITIVE_INFINITY, true].map((retry): [object, string, string] => [
+      { retry },
+      'retry',
+      `retry must be a whole number of retries from 0, or { attempts, delay, when }: got ${retry}`,
+    ]),
     [{ retry: {} }, 'retry.attempts', 'retry.attempts must be a whole number from 1: got undefined'],
     [{ retry: { attempts: 0 } }, 'retry.attempts', 'retry.attempts must be a whole number from 1: got 0'],
     [
@@ -509,7 +517,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, on, onProgress',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, maxAttempts, on, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -520,7 +528,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, on, onProgress: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, maxAttempts, on, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);

@@ -185,11 +185,10 @@ describe('refuses, and says what to do,', () => {
   });
 
   it.each<[string, unknown, string]>([
-    ['a function', () => undefined, 'deadLetters must be an observer with a next function: got a function'],
     [
       'a writable stream',
       new WritableStream(),
-      'deadLetters must be an observer with a next function: got an instance of WritableStream',
+      'deadLetters must be a function, or an observer with a next function: got an instance of WritableStream',
     ],
   ])('%s as deadLetters', async (_, deadLetters, text) => {
     expect(() =>

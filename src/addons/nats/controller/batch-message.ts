@@ -24,7 +24,8 @@ export function batchMessage(
   const { maxAttempts = 1, rerun, order } = feeds.get(first.feed) ?? {};
   const skips = entries?.given?.map((given, at) => given + (frame.skips?.[at] ?? 0));
   // Its last attempt must not be lost because of another task, nor take one with it.
-  const needsHost = first.losses >= maxAttempts - 1 && hasLostHost(first);
+  const needsHost = first.losses >= (first.maxAttempts ?? maxAttempts) - 1 && hasLostHost(first);
+  const hasOnlyAttempt = maxAttempts === 1 || tasks.some((task) => task.maxAttempts === 1);
   return {
     type: 'batch',
     slot,
@@ -35,7 +36,7 @@ export function batchMessage(
     names: entries?.names,
     isOnce: entries !== undefined && maxAttempts === 1,
     // In an ordered stream it may wait for a task that needs this very worker.
-    keepsWorker: (maxAttempts === 1 || rerun === 'fail') && !order,
+    keepsWorker: (hasOnlyAttempt || rerun === 'fail') && !order,
   };
 }
 

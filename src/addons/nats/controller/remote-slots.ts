@@ -246,7 +246,7 @@ export class RemoteSlots {
     });
   }
 
-  private maxAttempts({ feed }: Task): number {
-    return this.dispatcher.state.feeds.get(feed)?.maxAttempts ?? 1;
+  private maxAttempts({ feed, maxAttempts }: Task): number {
+    return maxAttempts ?? this.dispatcher.state.feeds.get(feed)?.maxAttempts ?? 1;
   }
 }

@@ -136,10 +136,11 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
 }
 
 function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pulled' }, commands: Command[]): void {
-  const { values, marks, at, cancellable, delay, timeout = feed.timeout } = event;
+  const { values, marks, at, cancellable, delay, maxAttempts, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
     const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at, event.transfer);
     if (feed.adopt) Object.assign(task, feed.adopt(task));
+    if (maxAttempts) Object.assign(task, { maxAttempts });
     if (delay) {
       feed.delayed ??= new Map();
       feed.delayed.set(task, marks?.[i]);
@@ -153,7 +154,7 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
 
 /**
  * Queues child tasks. Their parent stays in flight until they are queued, so the feed cannot be over. Children were not
- * pulled, so they share their parent's index. Those of a call also have its time limit.
+ * pulled, so they share their parent's index. Those of a call also have its limits.
  */
 export function addChildren(
   state: PlanState,
@@ -165,12 +166,13 @@ export function addChildren(
 ): void {
   const feed = changeFeed(state, parent.feed);
   if (!feed) return;
-  const { index } = parent;
+  const { index, maxAttempts } = parent;
   const { timeout } = feed.maxUnsettled === 0 ? parent : feed;
   const cancellable = feed.families.has(index);
   const tasks: Task[] = [];
   for (let i = 0; i < values.length; i++) {
     const task = newTask(state, feed, index, values[i], marks?.[i], timeout, at);
+    if (maxAttempts) Object.assign(task, { maxAttempts });
     feed.queue.push(task, marks?.[i]);
     feed.enqueued++;
     tasks.push(task);

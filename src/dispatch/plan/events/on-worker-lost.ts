@@ -75,9 +75,10 @@ function failLostAttempt(
 ): void {
   task.losses++;
   task.suspect = true;
+  const { maxAttempts = feed.maxAttempts } = task;
   const times = task.moved
     ? 'which cannot run again: what it transferred went down with the worker'
-    : `${task.losses} of ${feed.maxAttempts} lost workers`;
+    : `${task.losses} of ${maxAttempts} lost workers`;
   const who = loss.host ? `a worker on ${loss.host}` : `worker ${workerId}`;
   const error = new WorkerLostError(
     `${who} ${loss.reason} while it ${task.moved ? 'had' : 'ran'} task ${task.index} (attempt ${task.attempts + 1}, ${times})`,
@@ -87,7 +88,7 @@ function failLostAttempt(
   );
   const ranMs = Math.max(0, at - task.leasedAt);
   const last = recordFailure(state, feed, task, { error, workerId, ranMs, host: loss.host });
-  if (task.losses >= feed.maxAttempts || cannotRerun(feed, task)) return failForGood(feed, task, last, commands);
+  if (task.losses >= maxAttempts || cannotRerun(feed, task)) return failForGood(feed, task, last, commands);
   feed.retried++;
   feed.queue.putBack([task]);
 }

@@ -48,6 +48,8 @@ export type PlanEvent =
       readonly isPaged?: boolean | undefined;
       /** Time limit of these tasks in ms. Default: the limit of the feed. */
       readonly timeout?: number | undefined;
+      /** See `Task.maxAttempts`. */
+      readonly maxAttempts?: number | undefined;
       /** What a call wants to move with its task. */
       readonly transfer?: TransferList | undefined;
       /** Milliseconds until the tasks enter the queue. */
