@@ -14,4 +14,5 @@ export { exposeBatchSolver } from './worker/expose/expose-batch-solver.js';
 export { exposeScheduler } from './worker/expose/expose-scheduler.js';
 export { exposeSolver } from './worker/expose/expose-solver.js';
 export { exposeSolvers } from './worker/expose/expose-solvers.js';
+export { RetryAfterError } from './worker/retry-after-error.js';
 export { transfer } from './worker/transfer.js';

@@ -286,6 +286,8 @@ export class Crew {
     if (frame.type === 'outcomes') return this.answered(worker, frame);
     if (frame.type === 'returned') this.onRevoked(worker, frame.leases);
     this.events.frame(worker.id, frame);
+    // The tasks that must rest were taken back by now.
+    if (frame.type === 'paused') worker.link.send({ type: 'resume' });
   }
 
   private onRevoked(worker: SupervisedWorker, leases: readonly LeaseId[]): void {

@@ -1,5 +1,5 @@
 import type { KeyAndPriority, LeaseId, Task } from '../base/contract/task.js';
-import { decodeError } from '../base/wire/decode-error.js';
+import { decodeError, restMsOf } from '../base/wire/decode-error.js';
 import type { EncodedError, OutcomesFrame } from '../base/wire/worker-frames.js';
 import type { BrokenRule, Children, FailedAnswer, PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
@@ -39,11 +39,9 @@ export function decodeAnswer(
     const task = taskAt(position);
     if (!task) return [];
     const cause = decodeError(values[position] as EncodedError);
-    return {
-      position,
-      error: taskError(task, cause),
-      retryAfterMs: ask(position, () => rules.retryAfter(task, cause)),
-    };
+    const restMs = restMsOf(values[position] as EncodedError);
+    const retryAfterMs = restMs === undefined ? ask(position, () => rules.retryAfter(task, cause)) : undefined;
+    return { position, error: taskError(task, cause), retryAfterMs, restMs };
   };
   const children = ([position, childValues]: readonly [number, readonly unknown[]]): Children => {
     const parent = taskAt(position);

@@ -2,10 +2,11 @@ import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/co
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
+import { decodeError } from '../base/wire/decode-error.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { Revoked } from '../base/wire/task-claims.js';
-import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
+import type { EncodedError, OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
 import type { Loss } from '../crew/link/link.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer } from './decode-answer.js';
@@ -18,7 +19,7 @@ import { isLimitedByBytes } from './plan/model/look-ahead.js';
 import type { FeedConfig, PlanConfig, PlanView } from './plan/model/plan-state.js';
 import { hasAbandoned, hasLeases, isQuiet } from './plan/model/running-totals.js';
 import { Planner } from './plan/planner.js';
-import { leasesJoinedTo } from './plan/policies/joint-leases.js';
+import { leasesJoinedTo, windowRetries } from './plan/policies/joint-leases.js';
 import type { Policy, PolicyNote } from './plan/policies/policy.js';
 import { RetryTimers } from './retry-timers.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
@@ -246,9 +247,11 @@ export class Dispatcher {
 
   answered(worker: WorkerId, frame: OutcomesFrame): void {
     const ledger = this.state.workers.get(worker);
-    if (frame.isFailedWindow)
-      this.apply({ type: 'window-failed', worker, first: frame.leases as LeaseId, ranMs: frame.ranMs });
-    else if (ledger) {
+    if (frame.isFailedWindow) {
+      const first = frame.leases as LeaseId;
+      const retries = windowRetries(this, worker, first, decodeError(frame.values[0] as EncodedError));
+      this.apply({ type: 'window-failed', worker, first, ranMs: frame.ranMs, retries });
+    } else if (ledger) {
       const host = frame.failed && this.config.watch?.hostOf?.(worker);
       this.apply(decodeAnswer(ledger, frame, this.rules, this.now(), host));
     }
@@ -350,6 +353,8 @@ export class Dispatcher {
       case 'delay':
       case 'retry':
         return this.retries.wait(command.task, command.afterMs);
+      case 'postponed':
+        return;
       case 'forget-retry':
         return this.retries.forget(command.task);
       case 'pull':

@@ -90,6 +90,8 @@ function notifyObserver(to: Observer, command: Command, at: number, { hostOf }: 
       return to.failed?.(command.task, command.last, at);
     case 'retry':
       return to.retried?.(command.task, command.task.history?.at(-1) as FailedAttempt, command.afterMs, at);
+    case 'postponed':
+      return to.retried?.(command.task, command.last, command.afterMs, at);
     case 'cancel':
       return to.cancelled?.(command.tasks, command.reason, at);
     case 'feed-over':

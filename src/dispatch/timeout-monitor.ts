@@ -6,7 +6,7 @@ import type { PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
 import type { PlanView } from './plan/model/plan-state.js';
 import { hasLeases } from './plan/model/running-totals.js';
-import { leasesJoinedTo } from './plan/policies/joint-leases.js';
+import { leasesJoinedTo, windowRetries } from './plan/policies/joint-leases.js';
 import { timeoutError } from './task-errors.js';
 import { scanTimeouts, timedWorkers } from './timeout-scan.js';
 
@@ -59,9 +59,9 @@ export class TimeoutMonitor {
     const [task] = tasks.sort((a, b) => (a.timeout ?? Number.MAX_VALUE) - (b.timeout ?? Number.MAX_VALUE));
     if (!task) return;
     const error = timeoutError(task);
-    // A window of several tasks runs again one by one, whatever the retry rule says.
+    const retries = joined && windowRetries(ledger, worker, lease, error);
     const retryAfterMs = joined ? undefined : ledger.retryAfter(task, error);
-    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at, host });
+    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, retries, at, host });
   }
 
   /** Cancels the timer if no worker holds a task. */

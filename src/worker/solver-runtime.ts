@@ -83,6 +83,8 @@ export class SolverRuntime {
         return this.runner.giveUp(frame.leases, decodeError(frame.reason), this.held.filter(isTasks));
       case 'return':
         return this.runner.giveBack(frame.count);
+      case 'resume':
+        return this.runner.endPause();
       case 'credit':
         return this.runner.allow(frame.lease, frame.until);
       case 'stop':

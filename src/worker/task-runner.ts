@@ -1,12 +1,13 @@
 import type { Solve } from '../base/contract/solver.js';
 import type { LeaseId } from '../base/contract/task.js';
 import { isThenable } from '../base/interop/is-thenable.js';
-import { decodeError } from '../base/wire/decode-error.js';
+import { decodeError, restMsOf } from '../base/wire/decode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import { ThreadMemory } from '../base/wire/shared-memory.js';
 import { TaskClaims } from '../base/wire/task-claims.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { Backlog, type Batch } from './backlog.js';
+import { ErrorSnapshot } from './error-snapshot.js';
 import { markBegun, markEnded } from './lease-state-writer.js';
 import { detectMultiResult, type MultiResult } from './multi-result/detect-multi-result.js';
 import { MultiResultTasks } from './multi-result/multi-result-tasks.js';
@@ -33,6 +34,8 @@ export class TaskRunner {
   private resuming = false;
   /** No task begins before the frames that have arrived are read: they may abort it. */
   private isYielding = false;
+  /** Number of `paused` frames that have no answer yet. */
+  private pauses = 0;
   /** Milliseconds to add to the time of this thread to get the time of the pool. */
   private readonly toPoolClock: number;
   private readonly solve: Solve<unknown, unknown>;
@@ -111,6 +114,12 @@ export class TaskRunner {
     this.returned(this.backlog.giveBack(count));
   }
 
+  /** Goes on after the pool has heard of a `RetryAfterError`, and has taken back the tasks that must rest. */
+  endPause(): void {
+    if (this.pauses > 0) this.pauses--;
+    this.pump();
+  }
+
   /** The leases of the tasks that were begun and have not ended. */
   get running(): LeaseId[] {
     return this.places.all().map(({ lease }) => lease);
@@ -152,6 +161,7 @@ export class TaskRunner {
     if (this.idle || this.isYielding) return;
     let time = this.env.now();
     for (let batch = backlog.first; batch && !places.isFull; batch = backlog.first) {
+      if (this.pauses > 0) return;
       if (gate?.isClosed) return gate.whenOpen(this.resume);
       if (time - this.turnAt > FLUSH_MS) {
         outbox.flush();
@@ -262,7 +272,14 @@ export class TaskRunner {
 
   private fail(task: RunningTask, error: unknown): number {
     task.settle();
-    return this.leave(task, this.outbox.failure(task, error));
+    const thrown = ErrorSnapshot.is(error) ? error : new ErrorSnapshot(error, this.welcome);
+    const time = this.leave(task, this.outbox.failure(task, thrown));
+    if (restMsOf(thrown.encoded) !== undefined) {
+      this.pauses++;
+      this.outbox.flush();
+      this.env.post({ type: 'paused' });
+    }
+    return time;
   }
 
   /** Frees the place of a task, but only after its outcome is written: to copy it may end the worker. Returns `time`. */

@@ -70,7 +70,7 @@ function entriesOf(results: unknown, count: number, rules: CloneRules): (Entry |
     const error = new TypeError(
       `a batch solver must return an array of length ${count}, one result for each task: got ${got}`,
     );
-    // Not thrown: the solver has done its work, and would do it again one by one.
+    // Not thrown: the solver has done its work, and would do it again in halves.
     return new Array<Entry>(count).fill(failureOf(error, rules));
   }
   // Results may be views of one buffer. That is moved only if no other result needs it, or may yet.

@@ -30,6 +30,11 @@ describe('windows keep their promises in every order of things, and every task g
       'one task never ends',
       pairs([feed([keyed(a), task('b', { hangs: 1, deaf: true })], { limit: 'limited', routing })]),
     ],
+    [
+      'they are retried, and then halved',
+      pairs([feed([task('a', { allowed: 2 }), task('b', { failures: 1, allowed: 2 })], { taskCancels: 1 })]),
+    ],
+    ['a task asks for a rest while another is staged', pairs([feed([task('a', { rests: 1 }), b, c])], { workers: 2 })],
     ['two workers are lost', pairs([feed([a, b])], { losses: 2 })],
     [
       'nobody knows what a lost worker ran',
@@ -62,6 +67,8 @@ test('windows keep their promises at every step of long runs with every kind of 
         marks: marks[count++ % marks.length] ?? {},
         failsAlone: count % 2 === 0,
         results: undefined,
+        // A key can rest only in a queue that knows keys.
+        ...(perKey === 0 && marks.some(({ key }) => key) && { rests: 0 }),
         children: each.children.map(mark),
       });
       const keys = perKey > 0 && { routing: { ...routing, concurrency: perKey } };

@@ -1,3 +1,3 @@
 import { describeFaults } from '../support/isolation.js';
 
-describeFaults('exit', 'uncaught');
+describeFaults('exit', 'uncaught', 'retry-after');

@@ -1,12 +1,12 @@
-import { exposeSolver } from 'rearguard/worker';
+import { exposeSolver, RetryAfterError } from 'rearguard/worker';
 
-/** Calls an API. An error carries the HTTP status and the time to wait that the API asks for. */
+/** Calls an API. It waits as long as the API asks. Other errors carry the HTTP status. */
 export default exposeSolver(async (url: string, { signal }): Promise<{ name: string }> => {
   const response = await fetch(url, { signal });
   if (response.ok) return (await response.json()) as { name: string };
   await response.body?.cancel();
-  throw Object.assign(new Error(`answered with ${response.status}`), {
-    status: response.status,
-    retryAfterMs: 1_000 * Number(response.headers.get('retry-after') ?? 0),
-  });
+  const { status, headers } = response;
+  const seconds = Number(headers.get('retry-after')) || 1;
+  if (status === 429) throw new RetryAfterError(1_000 * seconds);
+  throw Object.assign(new Error(`answered with ${status}`), { status });
 });

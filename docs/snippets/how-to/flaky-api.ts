@@ -10,7 +10,6 @@ function* urls() {
 
 interface Refusal {
   readonly status?: number;
-  readonly retryAfterMs?: number;
 }
 
 const customers$ = workerPool<typeof import('./fetch.worker.js')>({
@@ -23,12 +22,9 @@ const customers$ = workerPool<typeof import('./fetch.worker.js')>({
   retry: {
     attempts: 4,
     when: (error) => ![400, 401, 403, 404].includes((error as Refusal).status ?? 0),
-    delay: (attempt, error) =>
-      (error as Refusal).retryAfterMs || 100 * 2 ** attempt * Math.random(),
+    delay: (attempt) => 100 * 2 ** attempt * Math.random(),
   },
-  deadLetters: {
-    next: ({ task, error }) => console.log(`${task.replace(api.url, '')}: ${error.cause}`),
-  },
+  deadLetters: ({ task, error }) => console.log(`${task.replace(api.url, '')}: ${error.cause}`),
 });
 
 const customers = await lastValueFrom(customers$.pipe(toArray()));

@@ -23,6 +23,8 @@ export interface Offers {
 export class KeyLimits {
   /** Number of waiting tasks that the limits would let start now. */
   ready = 0;
+  /** Keys of which no task may start. Whoever changes this must `update` their lines. */
+  readonly resting: Set<unknown> = new Set();
   private throttled = 0;
   private readonly lines = new Map<unknown, KeyLine>();
   /** The attempts that count against a rate, oldest first: their keys, and their times. */
@@ -119,7 +121,8 @@ export class KeyLimits {
     }
     const waiting = line.first ? 1 + (line.rest?.size ?? 0) : 0;
     const allowed = rate ? rate.limit - line.starts : waiting;
-    this.setReady(line, Math.min(waiting, allowed, concurrency - line.holders + line.waitingHolders));
+    const isResting = this.resting.size > 0 && this.resting.has(line.key);
+    this.setReady(line, isResting ? 0 : Math.min(waiting, allowed, concurrency - line.holders + line.waitingHolders));
     const isThrottled = waiting > 0 && allowed === 0;
     this.throttled += Number(isThrottled) - Number(line.isThrottled);
     line.isThrottled = isThrottled;

@@ -1,6 +1,6 @@
 import type { Marks, SharedOutcome, Task, WorkerId } from '../../base/contract/task.js';
 import type { FreeWorker, QueueKind, Routing, TaskQueue } from '../../base/contract/task-queue.js';
-import { LEVEL_MS } from '../../base/task-marks.js';
+import { LEVEL_MS, NO_KEY } from '../../base/task-marks.js';
 import type { PlanControl } from '../../pool/extension.js';
 import { AffinityIndex } from './affinity-index.js';
 import type { DuplicateQueue } from './duplicates.js';
@@ -157,6 +157,14 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
     this.takePlace(entry);
     this.forget(entry);
     return [task, outcome];
+  }
+
+  rest(key: unknown, isResting: boolean): void {
+    const { limits } = this;
+    if (isResting) limits.resting.add(key);
+    else limits.resting.delete(key);
+    if (key !== NO_KEY) return limits.update(limits.lineOf(key));
+    for (const { line } of this.entries.values()) if (line.key === NO_KEY) limits.update(line);
   }
 
   settled(tasks: readonly Task[]): void {

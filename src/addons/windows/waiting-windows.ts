@@ -1,13 +1,26 @@
 import { IndexedPriorityQueue } from '../../base/collections/indexed-priority-queue.js';
 import type { Task } from '../../base/contract/task.js';
 
+/** The search for the bad tasks of a window. All parts of the window share it. */
+export interface Search {
+  /** Number of parts that were split since a part has succeeded. */
+  splits: number;
+  /** When the halves of the last part are due, in ms of the pool's clock. */
+  dueAt: number;
+}
+
 /** The group of tasks whose window has failed. It replaces what `window.by` said. */
 export class Regroup {
   /** Each of the tasks gets a window of its own. Otherwise they get one together, and no other task joins. */
   readonly isOneByOne: boolean;
+  /** See `JointLease.retries`. */
+  readonly retries: number;
+  readonly search: Search;
 
-  constructor(isOneByOne: boolean) {
+  constructor(isOneByOne: boolean, retries = 0, search: Search = { splits: 0, dueAt: 0 }) {
     this.isOneByOne = isOneByOne;
+    this.retries = retries;
+    this.search = search;
   }
 }
 
@@ -49,7 +62,8 @@ export class WaitingWindows {
     window.tasks.add(task);
     if (dueAt < window.dueAt) {
       window.dueAt = dueAt;
-      this.byDueTime.set(window.id, dueAt);
+      // The parts of a window go in the order of their tasks, so the search is depth-first.
+      this.byDueTime.set(window.id, dueAt, again ? task.id - Number.MAX_SAFE_INTEGER : 0);
     }
     if (window.tasks.size === this.size || again?.isOneByOne) {
       this.filling.delete(group);

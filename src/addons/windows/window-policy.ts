@@ -11,14 +11,21 @@ import type {
   Policy,
   WorkerView,
 } from '../../pool/extension.js';
-import { Regroup } from './waiting-windows.js';
+import { Regroup, type Search } from './waiting-windows.js';
 import { queueOf, WindowLane } from './window-lane.js';
 import { WindowQueue } from './window-queue.js';
+
+/** One bad task among 65,536 takes so many splits in a row. More than that look like an outage. */
+const MAX_QUICK_SPLITS = 16;
+/** Time in ms between the further splits of one window, until a part succeeds. */
+const SLOW_SPLIT_MS = 10;
 
 /** A window that a worker has and has not answered. */
 interface LeasedWindow extends JointLease {
   /** It may have crashed a worker before. */
   readonly isSuspect: boolean;
+  /** Set if it is a window that has failed before, or a part of one. */
+  readonly search: Search | undefined;
 }
 
 /** The policy behind the option `window`. It hands out windows, each to a worker that can begin it at once. */
@@ -45,11 +52,14 @@ export class WindowPolicy implements Policy, Assigner {
     const held = this.jointLeases(worker.id);
     if (event.type === 'timed-out' || event.type === 'window-failed') {
       const window = sharedWindow(held, event.type === 'timed-out' ? event.lease : event.first);
-      // Nobody knows which of its tasks is bad, so they run again one by one.
-      if (window) regroup(plan, plan.requeue(window, event), true);
+      if (window) onFailed(plan, window, event);
       else plan.apply(event);
     } else if (event.type === 'worker-lost') onLost(plan, worker, held, event);
     else plan.apply(event);
+    if (event.type === 'answered' && (event.failures?.length ?? 0) < event.values.length) {
+      const search = held.find(({ leases }) => leases[0] === event.leases)?.search;
+      if (search) search.splits = 0;
+    }
     const open = held.filter(({ leases }) => worker.openLeases[leases[0] - worker.firstOpenLease] !== undefined);
     if (open.length > 0 && workers.has(worker.id)) this.held.set(worker.id, open);
     else this.held.delete(worker.id);
@@ -99,7 +109,8 @@ export class WindowPolicy implements Policy, Assigner {
       const isSuspect = (tasks[0] as Task).suspect;
       if ((isSuspect && worker.unanswered > 0) || plan.allowance(worker) === 0) return undefined;
       const { leases } = plan.lease(worker.id, tasks);
-      this.held.set(worker.id, [...this.jointLeases(worker.id), { leases, isSuspect }]);
+      const { retries, search } = window.group instanceof Regroup ? window.group : ({} as Partial<Regroup>);
+      this.held.set(worker.id, [...this.jointLeases(worker.id), { leases, isSuspect, retries, search }]);
     }
     // An elastic crew may have no worker, and starts none until the rate allows a task.
     return totals.queued > 0 && plan.rate.remaining === 0 ? plan.rate.nextAt : undefined;
@@ -119,9 +130,34 @@ const sharedWindow = (held: readonly LeasedWindow[], first: LeaseId): LeasedWind
 
 const feedOf = ({ state }: PlanControl, task: Task): FeedView => state.feeds.get(task.feed) as FeedView;
 
-function regroup(plan: PlanControl, tasks: readonly Task[], isOneByOne: boolean): void {
-  const group = new Regroup(isOneByOne);
+function regroup(plan: PlanControl, tasks: readonly Task[], group: Regroup): void {
   for (const task of tasks) queueOf(feedOf(plan, task)).groups.set(task, group);
+}
+
+/**
+ * Runs a failed window again as it was, as far as the retry rules of its tasks allow. After that it is halved, because
+ * nobody knows which task is bad. Only a task that fails alone loses an attempt.
+ */
+function onFailed(
+  plan: AssignControl,
+  window: LeasedWindow,
+  event: PlanEvent & { type: 'window-failed' | 'timed-out' },
+): void {
+  const { now } = plan.state;
+  const { retries = 0, search = { splits: 0, dueAt: 0 } } = window;
+  const runAgain = (part: readonly Task[], retried: number, at: number): void => {
+    regroup(plan, part, new Regroup(false, retried, search));
+    plan.requeue(part, at);
+  };
+  const tasks = plan.release(window, event);
+  const retried = tasks.filter((task) => event.retries?.has(task));
+  const delay = retried.reduce((longest, task) => Math.max(longest, event.retries?.get(task) ?? 0), 0);
+  runAgain(retried, retries + 1, now + delay);
+  const others = tasks.filter((task) => !event.retries?.has(task));
+  if (others.length === 0) return;
+  search.dueAt = ++search.splits > MAX_QUICK_SPLITS ? Math.max(now, search.dueAt) + SLOW_SPLIT_MS : now;
+  runAgain(others.splice(0, Math.ceil(others.length / 2)), retries, search.dueAt);
+  runAgain(others, retries, search.dueAt);
 }
 
 /**
@@ -141,6 +177,6 @@ function onLost(
   const attemptsLeft = (task: Task): number => (task.maxAttempts ?? feedOf(plan, task).maxAttempts) - task.losses;
   for (const window of held) {
     const suspects = plan.tasksOf(worker, window).filter((task) => task.suspect && attemptsLeft(task) > 0);
-    regroup(plan, suspects, window.isSuspect || suspects.some((task) => attemptsLeft(task) === 1));
+    regroup(plan, suspects, new Regroup(window.isSuspect || suspects.some((task) => attemptsLeft(task) === 1)));
   }
 }

@@ -52,6 +52,11 @@ export class WindowQueue implements TaskQueue {
     return tasks;
   }
 
+  /** Takes the tasks of a key that rests out of their windows. */
+  rest(key: unknown, isResting: boolean): void {
+    if (isResting) this.inner.putBack([...this.staged.keys()].filter((task) => task.key === key && this.remove(task)));
+  }
+
   settled(tasks: readonly Task[]): void {
     if (this.groups.size > 0) for (const task of tasks) this.groups.delete(task);
     this.inner.settled(tasks);

@@ -28,7 +28,7 @@ export interface Observer {
   /** The tasks are done. `times` is the running time of each task in ms, or one number if only the mean is known. */
   done?(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number, host?: string): void;
   failed?(task: Task, last: FailedAttempt, at: number): void;
-  /** An attempt failed, and the task is retried after `afterMs`. */
+  /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `afterMs`. */
   retried?(task: Task, last: FailedAttempt, afterMs: number, at: number): void;
   cancelled?(tasks: readonly Task[], reason: unknown, at: number): void;
   over?(feed: FeedId): void;

@@ -71,6 +71,7 @@ export interface PoolStatus {
   readonly queued: number;
   /** Number of tasks that workers have and that are not settled. */
   readonly inFlight: number;
+  /** Number of tasks that wait for the delay of `retry`, or for the time of a `RetryAfterError`. */
   readonly waitingRetry: number;
   readonly done: number;
   readonly failed: number;

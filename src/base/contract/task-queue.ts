@@ -66,6 +66,11 @@ export interface TaskQueue {
    * @param inTurn - no task may overtake the one that `peek` finds
    */
   takeFor?(free: readonly FreeWorker[], fresh: number, inTurn: boolean): readonly [Task, WorkerId] | undefined;
+  /**
+   * Begins or ends the rest of a key, or with `NO_KEY` of all tasks that have none. Meanwhile they are not `ready`. The
+   * plan calls this on each wrapper, and then on the queue in it.
+   */
+  rest?(key: unknown, isResting: boolean): void;
   /** Called when tasks are settled, so that tasks that waited for them can go. */
   settled(tasks: readonly Task[]): void;
   /** Called for a task that had its outcome without being queued, so that no place is kept for it. */

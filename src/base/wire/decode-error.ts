@@ -37,6 +37,12 @@ function restore(part: EncodedPart): unknown {
   return error;
 }
 
+/** Returns the milliseconds of a `RetryAfterError`; undefined for all else that is thrown. */
+export function restMsOf([thrown]: EncodedError): number | undefined {
+  const ms = thrown?.kind === 'error' && thrown.fields.get('isRetryAfter') === true && thrown.fields.get('ms');
+  return typeof ms === 'number' && ms >= 0 && ms < 2 ** 31 ? ms : undefined;
+}
+
 /** Restores a thrown value from the result of `encodeError`. */
 export function decodeError(encoded: EncodedError): unknown {
   const values = encoded.map(restore);

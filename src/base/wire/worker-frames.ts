@@ -54,6 +54,8 @@ export type DownFrame =
   | { readonly type: 'credit'; readonly lease: LeaseId; readonly until: number }
   /** Asks for up to `count` tasks that were not begun. The worker answers with `returned`. Used only if memory is not shared. */
   | { readonly type: 'return'; readonly count: number }
+  /** Answers `paused`: the worker may begin tasks again. */
+  | { readonly type: 'resume' }
   /** Stops the worker once its tasks are done: it runs `teardown` and reports `stopped`. With `abort`, its tasks are aborted first. */
   | { readonly type: 'stop'; readonly abort: EncodedError | undefined }
   /** Passes a message to the `onBroadcast` hook. */
@@ -104,7 +106,7 @@ export interface OutcomesFrame {
   readonly times: number[] | undefined;
   /** What the worker uses, if it is needed and was read for this frame. */
   readonly memory: MemoryUse | undefined;
-  /** Set by the link, not by the worker: these leases are a window that has failed as a whole. `values` says nothing. */
+  /** Set by the link, not by the worker: these leases are a window that has failed as a whole. The first value is its `EncodedError`. */
   readonly isFailedWindow?: true | undefined;
 }
 
@@ -119,6 +121,8 @@ export type UpFrame =
   | { readonly type: 'failed'; readonly error: EncodedError }
   /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. With `isPart`, more may follow. */
   | { readonly type: 'returned'; readonly leases: LeaseId[]; readonly isPart?: true }
+  /** A task has thrown a `RetryAfterError`. No task begins until `resume`, so that those that wait can be taken back. */
+  | { readonly type: 'paused' }
   | ProgressFrame
   | PartsFrame
   | OutcomesFrame

@@ -1,5 +1,6 @@
 import type { LeaseId } from '../../base/contract/task.js';
-import type { OutcomesFrame, UpFrame, WindowAnswer } from '../../base/wire/worker-frames.js';
+import { restMsOf } from '../../base/wire/decode-error.js';
+import type { EncodedError, OutcomesFrame, UpFrame, WindowAnswer } from '../../base/wire/worker-frames.js';
 import type { Link, LinkEvents, OpenLink } from './link.js';
 
 /**
@@ -53,8 +54,10 @@ function outcomesOfWindow(frame: OutcomesFrame, at: number, leases: LeaseId[]): 
   const ranMs = frame.times?.[at] ?? 0;
   const shared = { type, leases: leases[0] as LeaseId, ranMs, times: undefined, memory, children: undefined };
   if (frame.failed?.includes(at)) {
-    if (leases.length === 1) return { ...shared, values: [frame.values[at]], failed: [0] };
-    return { ...shared, values: leases, failed: undefined, isFailedWindow: true };
+    const error = frame.values[at] as EncodedError;
+    if (leases.length === 1 || restMsOf(error) !== undefined)
+      return { ...shared, values: leases.map(() => error), failed: [...leases.keys()] };
+    return { ...shared, values: [error, ...leases.slice(1)], failed: undefined, isFailedWindow: true };
   }
   const answer = frame.values[at] as WindowAnswer;
   const { values, failed } = Array.isArray(answer) ? { values: answer, failed: undefined } : answer;

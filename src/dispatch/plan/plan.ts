@@ -11,6 +11,7 @@ import { assign, isRateLimited, prefetch } from './rules/assign.js';
 import { revokeOverdue } from './rules/overdue-tasks.js';
 import { preemptForHead } from './rules/preempt-for-ordered-head.js';
 import { replenish } from './rules/pull.js';
+import { endRests, nextRestEnd } from './rules/rests.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
 import { earliest, scheduleWakeUp, stealWork } from './rules/work-stealing.js';
 
@@ -28,6 +29,7 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   const { policies, control, assigner } = state;
   if (control) control.commands = commands;
   for (const event of events) if (!(control && isHandled(policies, event, control))) apply(state, event, commands);
+  if (state.restingFeeds.size > 0) endRests(state);
   unlockKeys(state);
   if (control) for (const policy of policies) policy.review?.(control);
   if (state.cancelWaiting) cancelWaiting(state, state.cancelWaiting.reason, commands);
@@ -40,7 +42,7 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   replenish(state, commands);
   // Every change to the totals comes with a command, unless a policy has made it.
   if (commands.length > before || control) updateTotals(state);
-  let dueAt: number | undefined;
+  let dueAt = state.restingFeeds.size > 0 ? nextRestEnd(state) : undefined;
   if (control) {
     for (const policy of policies) dueAt = earliest(dueAt, policy.finish?.(control));
     control.commands = [];
@@ -90,6 +92,7 @@ const URGENCY: Record<Command['type'], number> = {
   cancel: 1,
   'cancel-leader': 1,
   retry: 1,
+  postponed: 1,
   delay: 1,
   'forget-retry': 1,
   'close-source': 2,

@@ -5,6 +5,7 @@ import { TaskList } from './task-list.js';
 
 /** A first-in, first-out queue. Tasks that were put back go first. */
 export class FifoQueue implements TaskQueue {
+  isResting = false;
   private readonly putBackTasks = new TaskHeap((a, b) => a.id < b.id);
   private readonly waiting = new TaskList();
 
@@ -13,7 +14,7 @@ export class FifoQueue implements TaskQueue {
   }
 
   get ready(): number {
-    return this.size;
+    return this.isResting ? 0 : this.size;
   }
 
   get returned(): number {
@@ -35,6 +36,10 @@ export class FifoQueue implements TaskQueue {
   take(count: number, fresh: number = Number.POSITIVE_INFINITY): Task[] {
     if (this.putBackTasks.size > 0) return this.takePutBack(count);
     return this.waiting.takeUpTo(Math.max(0, Math.min(count, fresh)));
+  }
+
+  rest(_key: unknown, isResting: boolean): void {
+    this.isResting = isResting;
   }
 
   settled(): void {

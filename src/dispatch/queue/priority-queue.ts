@@ -11,6 +11,7 @@ import { TaskList } from './task-list.js';
  * All tasks age at the same rate, so two tasks never change their order and none has to be moved.
  */
 export class PriorityQueue implements TaskQueue {
+  isResting = false;
   /** New tasks that came in the order of their rank, as nearly all do. Sorting them into a heap would cost more. */
   private readonly line = new TaskList();
   /** Rank and id of the last task in `line`. */
@@ -25,7 +26,7 @@ export class PriorityQueue implements TaskQueue {
   }
 
   get ready(): number {
-    return this.size;
+    return this.isResting ? 0 : this.size;
   }
 
   get returned(): number {
@@ -64,6 +65,10 @@ export class PriorityQueue implements TaskQueue {
       if (from !== this.putBackTasks) room--;
     }
     return taken;
+  }
+
+  rest(_key: unknown, isResting: boolean): void {
+    this.isResting = isResting;
   }
 
   settled(): void {

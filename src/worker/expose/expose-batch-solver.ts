@@ -10,8 +10,10 @@ import { exposeModule } from './expose-solver.js';
  * The pool collects the tasks as its option `window` says. Each task still has its own outcome, retries and dead letter.
  * Otherwise it works like `exposeSolver`.
  *
- * **Errors** A result that cannot be cloned fails its own task. If the solver throws or runs out of time, the tasks of the window
- * run again one by one, so that only a bad task fails. This costs them no attempt, and needs no `retry`. If the worker is
+ * **Errors** A result that cannot be cloned fails its own task. If the solver throws or runs out of time, the window
+ * runs again as it was, as often as `retry` allows. Then it is halved until the bad task is alone. Only there do attempts
+ * count. After 16 splits without a success, which looks like an outage, a window is split only every 10 ms. To wait for
+ * a service instead, throw a `RetryAfterError`, or return one in place of a result. If the worker is
  * lost, the window runs again alone in a worker, then one by one. So the solver should do all of its work or none, or be
  * safe to repeat. If it returns no array of the right length, each task fails with a `TaskError`.
  *

@@ -30,7 +30,8 @@ export function checkAnswers(
     for (const command of commands) {
       if (command.type === 'deliver') delivered.push(...command.tasks.map(({ id }) => id));
       if (command.type === 'ended') done.push(command.task.id);
-      if (command.type === 'fail' || command.type === 'retry') tried.push(command.task.id);
+      if (command.type === 'fail' || command.type === 'retry' || command.type === 'postponed')
+        tried.push(command.task.id);
     }
     const facts = () => ({ worker, leases, results, errors, delivered, tried });
     must(isSame(results, delivered), 'what was abandoned is not delivered, and what was not is', facts);

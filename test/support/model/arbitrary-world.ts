@@ -5,6 +5,7 @@ import { type FeedScript, feed, type TaskScript, task, type WorldScript, world }
 interface Nameless {
   readonly failures: number;
   readonly hangs: number;
+  readonly rests: number;
   readonly deaf: boolean;
   readonly allowed: number;
   readonly results: number | undefined;
@@ -15,6 +16,7 @@ const { nameless } = fc.letrec<{ nameless: Nameless }>((tie) => ({
   nameless: fc.record({
     failures: fc.oneof({ weight: 6, arbitrary: fc.constant(0) }, fc.integer({ min: 1, max: 2 })),
     hangs: fc.oneof({ weight: 9, arbitrary: fc.constant(0) }, fc.integer({ min: 1, max: 2 })),
+    rests: fc.oneof({ weight: 9, arbitrary: fc.constant(0) }, fc.integer({ min: 1, max: 2 })),
     deaf: fc.oneof({ weight: 4, arbitrary: fc.constant(false) }, fc.constant(true)),
     allowed: fc.integer({ min: 1, max: 3 }),
     results: fc.oneof({ weight: 2, arbitrary: fc.constant(undefined) }, fc.integer({ min: 0, max: 12 })),

@@ -25,6 +25,8 @@ export class Books {
   readonly repeats: number[];
   /** When each attempt was handed out, if the rate is limited. */
   readonly handOuts: number[];
+  /** The rests that solvers have asked for. */
+  rests: readonly (Pick<Task, 'id' | 'feed' | 'key'> & { readonly until: number })[];
 
   constructor(from?: Books) {
     this.fates = from ? from.fates.slice() : [];
@@ -34,6 +36,11 @@ export class Books {
     this.over = from ? from.over.slice() : [];
     this.repeats = from ? from.repeats.slice() : [];
     this.handOuts = from ? from.handOuts.slice() : [];
+    this.rests = from ? from.rests : [];
+  }
+
+  restsOf(task: number): number {
+    return this.rests.filter(({ id }) => id === task).length;
   }
 
   isSettled(task: number): boolean {
@@ -70,6 +77,11 @@ export class Books {
       case 'cancel':
         for (const task of command.tasks) this.settle(task, 'cancelled', command.feed);
         return;
+      case 'postponed': {
+        const { id, feed, key } = command.task;
+        this.rests = [...this.rests, { id, feed, key, until: state.now + command.afterMs }];
+        return;
+      }
       case 'pull':
         return this.pull(state, command);
       case 'feed-over':
@@ -123,6 +135,12 @@ export class Books {
       must(
         !task.moved || (tasks.length === 1 && ahead.length <= state.concurrency && !this.begun[task.id]),
         'a task that moves something is handed out once, alone, and to a free slot',
+        () => task.id,
+      );
+      must(
+        !this.rests.some(({ feed, key, until }) => feed === task.feed && key === task.key && until > state.now) &&
+          !state.feeds.get(task.feed)?.rests?.keys.has(task.key),
+        'nothing of a key or a stream is handed out while it rests',
         () => task.id,
       );
       this.scripts[task.id] = task.value as TaskScript;

@@ -3,8 +3,10 @@ import { RoutingQueue } from '../../../src/addons/keys/routing-queue.js';
 import { WindowQueue } from '../../../src/addons/windows/window-queue.js';
 import type { Task } from '../../../src/base/contract/task.js';
 import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
+import type { Rests } from '../../../src/dispatch/plan/model/feed.js';
 import { ABANDONED, type Feed, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { newResultOrder, type ResultOrder } from '../../../src/dispatch/plan/model/result-order.js';
+import { newRests } from '../../../src/dispatch/plan/rules/rests.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { deepCopy } from './deep-copy.js';
 
@@ -60,6 +62,7 @@ export function copyPlan(state: PlanState): PlanState {
   for (const [id, feed] of state.feeds) {
     const { lane, waiting } = tasksIn(feed.queue);
     const queue = new FifoQueue();
+    queue.isResting = (feed.queue as FifoQueue).isResting;
     queue.putBack(lane.map(copyTask));
     for (const task of waiting) queue.push(copyTask(task));
     const waitingRetry = new Set([...feed.waitingRetry].map(copyTask));
@@ -71,6 +74,7 @@ export function copyPlan(state: PlanState): PlanState {
       ...feed,
       queue,
       waitingRetry,
+      rests: feed.rests && copyRests(feed.rests, copyTask),
       movingTasks: feed.movingTasks && new Set([...feed.movingTasks].map(copyTask)),
       emittingTasks: giving,
       lockedKeys: held,
@@ -105,8 +109,17 @@ export function copyPlan(state: PlanState): PlanState {
     overloadedWorkers: state.overloadedWorkers.copy(),
     revokingWorkers: new Set(state.revokingWorkers),
     totals: { ...state.totals },
+    restingFeeds: new Set([...state.restingFeeds].map(({ id }) => feeds.get(id) as Feed)),
     emittingOrderedFeeds: new Set(state.emittingOrderedFeeds),
   };
+}
+
+export const endsOf = ({ ends }: Rests): { task: Task; at: number }[] => [...Reflect.get(ends, 'values')];
+
+function copyRests(rests: Rests, copyTask: (task: Task) => Task): Rests {
+  const { ends } = newRests();
+  for (const { task, at } of endsOf(rests)) ends.push({ task: copyTask(task), at });
+  return { ends, keys: new Map(rests.keys) };
 }
 
 function copyOrder(

@@ -208,7 +208,10 @@ export class CrewModel {
       case 'part':
         return this.events.gave(worker, frame.lease, frame.from);
       case 'returned': {
-        const leases = frame.held.map(({ lease }) => lease).reverse();
+        const leases = frame.held
+          .flatMap((held) => held.members ?? held)
+          .map(({ lease }) => lease)
+          .reverse();
         this.tookBack(worker, leases);
         return this.events.returned(worker, leases);
       }

@@ -28,6 +28,7 @@ export function checkPlan(state: PlanState): void {
     checkCredit(state, feed);
     checkHeld(state, feed);
     checkAccount(feed);
+    checkRests(state, feed);
     must((held.get(feed.id) ?? 0) === feed.inFlight, 'the ledger agrees with the counts', () => ({
       feed: feed.id,
       held: held.get(feed.id) ?? 0,
@@ -225,6 +226,16 @@ function checkCredit(state: PlanState, feed: Feed): void {
   must(!order || order.head === first, 'the head is the first that has no outcome', () => [order?.head, first]);
 }
 
+/** Checks that a rest ends in time, if a task may wait for that. */
+function checkRests({ wakeAt = Number.POSITIVE_INFINITY, now }: PlanState, feed: Feed): void {
+  const waiting = feed.queue.size + feed.waitingRetry.size;
+  for (const until of feed.rests?.keys.values() ?? [])
+    must(until > now && (waiting === 0 || wakeAt <= until), 'the pool is woken when a rest ends', () => [
+      until,
+      wakeAt,
+    ]);
+}
+
 /** Checks that only tasks with a key hold one, and only while a worker is still giving the task up. */
 function checkHeld({ workers }: PlanState, feed: Feed): void {
   for (const [task, { worker, lease }] of feed.lockedKeys) {
@@ -245,6 +256,7 @@ function checkLiveness(state: PlanState): void {
   must(
     !state.rateLimiter ||
       keysOf(state)?.timers.least !== undefined ||
+      state.restingFeeds.size > 0 ||
       (state.wakeAt !== undefined) === isHeldUp ||
       [...state.feeds.values()].some((feed) => feed.isCoalescing),
     'the pool is woken when it may hand out again, if somebody waits for that',

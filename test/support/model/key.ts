@@ -2,7 +2,7 @@ import type { Task } from '../../../src/base/contract/task.js';
 import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import type { Books } from './books.js';
-import { tasksIn } from './copy-plan.js';
+import { endsOf, tasksIn } from './copy-plan.js';
 import { keysOf, permitGateOf, shutGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 import { keyOfWindows } from './window-model.js';
@@ -80,7 +80,7 @@ function keyOfFates({ fates, scripts }: Books): string {
 function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[], isShared: boolean): string {
   const keyOfTask = ({ id, feed, attempts, losses, suspect, value, several }: Task): string => {
     const begun = books.begun[id] ? '' : id > (books.latest[feed] ?? -1) ? 'n' : 'v';
-    return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${begun}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
+    return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${begun}${'z'.repeat(books.restsOf(id))}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
   };
   const { rateLimiter, now, wakeAt, reviewAt } = state;
   const ahead = (at: number): string => (at - now).toFixed(3);
@@ -121,6 +121,8 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     if (feed.isMultiResult)
       key += `g${when(feed.servedNewTaskLast, 'y')}${[...feed.emittingTasks].map(({ id }) => rank[id]).join()}`;
     for (const task of feed.waitingRetry) key += `w${keyOfTask(task)}`;
+    for (const { task, at } of feed.rests ? endsOf(feed.rests) : [])
+      key += `z${(task.value as TaskScript).name}${ahead(at)}`;
   }
   return key;
 }
@@ -131,7 +133,7 @@ function keyOfWorker(worker: WorkerModel, base: number, rank: (number | undefine
   const keyOfHeld = (held: readonly (Held | Answer)[]): string => {
     let key = '';
     for (const each of held) {
-      key += `${each.lease - base}${rank[each.task] ?? 'x'}${each.script.name}${each.attempt}${when(each.suspect, 's')}${when(each.told, 't')}${each.credit}.${each.sent}.${each.skips}${each.members?.length ?? ''},`;
+      key += `${each.lease - base}${rank[each.task] ?? 'x'}${each.script.name}${each.attempt}${when(each.suspect, 's')}${when(each.told, 't')}${when(!!each.rests, 'z')}${each.credit}.${each.sent}.${each.skips}${each.members?.length ?? ''},`;
     }
     return key;
   };

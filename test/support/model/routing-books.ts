@@ -163,6 +163,7 @@ export class RoutingBooks {
       return;
     }
     for (const task of waiting) {
+      if (feed.rests?.keys.has(task.key)) continue;
       if (waiting.some((each) => (each === task || hasKeyOf(task, each)) && idOf(each))) continue;
       const { places, starts } = this.roomOf(state, open, task);
       const isFull = places === 0 && !this.begun.has(task.id);

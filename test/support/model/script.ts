@@ -12,6 +12,8 @@ export interface TaskScript {
   readonly failures: number;
   /** Number of first attempts that do not end until they are told to. */
   readonly hangs: number;
+  /** Number of first runs that end in a `RetryAfterError`. They are no attempts. */
+  readonly rests?: number;
   /** The task ignores the request to give up. */
   readonly deaf: boolean;
   /** In a window, it fails with an error in place of its result. Otherwise the whole window throws. */

@@ -35,11 +35,14 @@ export function keyOfWindows(state: PlanState): string {
     key += `[${[...window.tasks].map((task) => scriptOf(task).name)}]${window.dueAt - state.now}`;
   }
   for (const id of state.workers.keys())
-    key += `/${leased.get(id)?.map((each) => `${each.leases.length}${each.isSuspect}`)}`;
+    key += `/${leased.get(id)?.map((each) => `${each.leases.length}${each.isSuspect}${each.retries}`)}`;
+  const groups: unknown[] = [];
   for (const task of tasksOf(state)) {
     const feed = state.feeds.get(task.feed);
     const group = feed && queueOf(feed).groups.get(task);
-    key += `,${state.now - task.queuedAt}${group instanceof Regroup ? group.isOneByOne : ''}`;
+    key += `,${state.now - task.queuedAt}`;
+    groups.push(group);
+    if (group instanceof Regroup) key += `${group.isOneByOne}${group.retries}.${groups.indexOf(group)}`;
   }
   return key;
 }
@@ -128,7 +131,11 @@ function checkProgress(state: PlanState, { common: { waiting } }: WindowPolicy, 
   must(waiting.full.size === 0, 'a full window does not wait', () => state.now);
   for (const feed of feeds) {
     const hasRoom = resultRoom(feed) >= feed.resultCapacity / 2;
-    must(!hasRoom || !feed.queue.peek(resultRoom(feed)), 'windows fill from the queue', () => feed.id);
+    must(
+      !hasRoom || feed.queue.ready === 0 || !feed.queue.peek(resultRoom(feed)),
+      'windows fill from the queue',
+      () => feed.id,
+    );
     for (const { id, queuedAt } of queueOf(feed).staged.keys()) {
       const { wakeAt = Number.POSITIVE_INFINITY } = state;
       must(

@@ -15,6 +15,8 @@ export interface Held {
   readonly sent: number;
   readonly credit: number;
   readonly skips: number;
+  /** This run ends in a `RetryAfterError`. */
+  readonly rests?: boolean;
   /** Set if this stands for a window: its tasks. */
   readonly members?: readonly Held[];
 }
@@ -189,8 +191,12 @@ export function finish(worker: WorkerModel, place: number, concurrency: number):
 
 function answersOf(held: Held): Answer[] {
   const { members, told } = held;
-  if (!members) return [{ ...held, failed: fails(held) || (told && left(held) > 0) }];
-  return members.map((each) => ({ ...each, failed: fails(each), isSplit: members.length > 1 && fails(held) }));
+  if (!members) return [{ ...held, failed: fails(held) || !!held.rests || (told && left(held) > 0) }];
+  return members.map((each) => ({
+    ...each,
+    failed: fails(each) || !!each.rests,
+    isSplit: members.length > 1 && fails(held),
+  }));
 }
 
 /** Sends the outcomes before the batch is finished. */
@@ -221,8 +227,9 @@ export function unbegun({ down, pending, remains }: WorkerModel): Held[] {
 /** Takes back up to `count` tasks that have not begun, the last ones first, through shared memory. */
 export function takeBack(worker: WorkerModel, count: number): number[] {
   const leases = unbegun(worker)
-    .map(({ lease }) => lease)
     .slice(-count)
+    .flatMap((held) => held.members ?? held)
+    .map(({ lease }) => lease)
     .reverse();
   const keep = (held: readonly Held[]): Held[] => held.filter(({ lease }) => !leases.includes(lease));
   worker.pending = keep(worker.pending);

@@ -7,11 +7,13 @@ import type {
   Command,
   FailedAnswer,
   PlanEvent,
+  WindowRetries,
 } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import { newPlanState, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { hasAbandoned, isQuiet, wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
+import { windowRetries } from '../../../src/dispatch/plan/policies/joint-leases.js';
 import type { PolicyNote } from '../../../src/dispatch/plan/policies/policy.js';
 import { record } from '../../../src/dispatch/plan/record.js';
 import { hasAmpleRoom } from '../../../src/dispatch/plan/rules/batch-size.js';
@@ -37,6 +39,9 @@ import { checkVerdict } from './world-checks.js';
 
 /** All limits and delays of a world, in ms. No clock runs, so each may be reached at any time. */
 const LIMIT_MS = 10;
+
+/** The time of a `RetryAfterError`, in ms. */
+const REST_MS = 10;
 
 /** How many mishaps of each kind may still happen. */
 export type Budget = Pick<
@@ -291,7 +296,8 @@ export class World implements CrewModelEvents {
   act({ expired, unresponsive }: TimeoutScanResult): void {
     for (const { worker, lease, task, ranMs } of expired) {
       const retryAfterMs = this.retryAfter(task);
-      this.dispatch({ type: 'timed-out', worker, lease, error: TIMED_OUT, retryAfterMs, ranMs, at: 0 });
+      const retries = this.retriesOf(worker, lease);
+      this.dispatch({ type: 'timed-out', worker, lease, error: TIMED_OUT, retryAfterMs, retries, ranMs, at: 0 });
     }
     for (const { worker } of unresponsive) {
       this.dispatch({ type: 'worker-ending', worker });
@@ -377,14 +383,18 @@ export class World implements CrewModelEvents {
 
   private settleAnswers(worker: number, { answers }: Outcomes): void {
     const first = (answers[0] as Outcomes['answers'][number]).lease;
-    if (answers[0]?.isSplit) return this.dispatch({ type: 'window-failed', worker, first, ranMs: this.script.taskMs });
+    if (answers[0]?.isSplit) {
+      const retries = this.retriesOf(worker, first);
+      return this.dispatch({ type: 'window-failed', worker, first, ranMs: this.script.taskMs, retries });
+    }
     const contiguous = answers.every(({ lease }, i) => lease === first + i);
     const failures: FailedAnswer[] = [];
     const children: Children[] = [];
     const ended = answers.flatMap(({ failed, script }, i) => (!failed && script.results !== undefined ? [i] : []));
-    answers.forEach(({ failed, script, lease }, position) => {
+    answers.forEach(({ failed, rests, script, lease }, position) => {
       const task = taskOf(this.plan.workers.get(worker), lease);
-      if (failed && task) failures.push({ position, error: FAILED, retryAfterMs: this.retryAfter(task) });
+      const restMs = rests ? REST_MS : undefined;
+      if (failed && task) failures.push({ position, error: FAILED, retryAfterMs: this.retryAfter(task), restMs });
       else if (!failed && script.children.length > 0)
         children.push([position, [...script.children], marksOf(script.children)]);
     });
@@ -406,6 +416,11 @@ export class World implements CrewModelEvents {
   private giveBack(worker: number, leases: readonly number[]): void {
     if (leases.length > 0) this.sawTakeBack = true;
     this.dispatch({ type: 'taken-back', worker, leases: [...leases] });
+  }
+
+  private retriesOf(worker: number, first: LeaseId): WindowRetries {
+    this.own();
+    return windowRetries({ state: this.plan, retryAfter: (task) => this.retryAfter(task) }, worker, first, FAILED);
   }
 
   private retryAfter({ attempts, losses, feed, value }: Task): number | undefined {
@@ -445,6 +460,7 @@ export class World implements CrewModelEvents {
           attempt: attempts + 1,
           suspect,
           told: false,
+          rests: this.books.restsOf(id) < ((value as TaskScript).rests ?? 0),
           script: value as FeedScript['tasks'][number],
           sent: 0,
           credit: command.credit,
@@ -503,14 +519,15 @@ export class World implements CrewModelEvents {
         return;
       case 'forget-retry':
         if (this.feed(command.task.feed).script.retry === 'at once') return;
+        // The plan itself keeps the times of rests and of windows.
+        if (this.plan.assigner || (command.task.value as TaskScript).rests) return this.forgetTimer(command.task);
         // A task with a key still waits after its delay, until its worker has given it up.
         must(
           command.task.key !== NO_KEY || this.timers.includes(command.task.id),
           'only a retry that waits is forgotten',
           () => command.task.id,
         );
-        this.timers = this.timers.filter((id) => id !== command.task.id);
-        return;
+        return this.forgetTimer(command.task);
       case 'pull': {
         const feed = this.feed(command.feed);
         // The feed was cancelled just before: its source is already closed and ignores the request.
@@ -531,6 +548,10 @@ export class World implements CrewModelEvents {
         if (feed.backlog === 0) this.feedEnded(feed);
       }
     }
+  }
+
+  private forgetTimer(task: Task): void {
+    this.timers = this.timers.filter((id) => id !== task.id);
   }
 
   /** Adds results of a task, or notes that there will be no more. In an ordered stream, results wait for their turn. */

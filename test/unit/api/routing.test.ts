@@ -204,7 +204,7 @@ describe('a window', () => {
     const { pool, windows } = openWindows({});
     const ends = await finish(...[...'aa!!b'].map((task) => pool.run(task, { id: task })));
     expect(ends).toEqual(['a', 'a', expect.any(Error), ends[2], 'b']);
-    expect(windows).toEqual(['a!b', 'a', '!', 'b']);
+    expect(windows).toEqual(['a!b', 'a!', 'a', '!', 'b']);
   });
 
   test('keeps the concurrency of a key', async () => {

@@ -7,6 +7,7 @@ import {
   workerPool,
 } from 'rearguard';
 import { inlineBatchWorker, inlineWorker, type LinkFault } from 'rearguard/testing';
+import { RetryAfterError } from 'rearguard/worker';
 import { concat, NEVER, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/mission.js';
@@ -184,9 +185,9 @@ describe('a bad task fails alone', () => {
     );
     const when = vi.fn(() => true);
     expect(await finished(calls('abc', { retry: { attempts: 2, delay: 50, when } }))).toEqual(['a', 'TaskError', 'c']);
-    expect(begun).toEqual(['abc@0', 'a@10', 'b@20', 'c@30', 'b@80']);
-    expect(contexts.map(({ attempts }) => attempts)).toEqual([[1, 1, 1], [1], [1], [1], [2]]);
-    expect(when).toHaveBeenCalledOnce();
+    expect(begun).toEqual(['abc@0', 'abc@60', 'ab@70', 'a@80', 'b@90', 'c@100', 'b@150']);
+    expect(contexts.map(({ attempts }) => attempts)).toEqual([[1, 1, 1], [1, 1, 1], [1, 1], [1], [1], [1], [2]]);
+    expect(when).toHaveBeenCalledTimes(3 + 1);
   });
 
   test('if its result is an error, and nothing runs again', async () => {
@@ -211,6 +212,103 @@ describe('a bad task fails alone', () => {
     const { calls } = batching({ window: { size: 2, by: (task) => BigInt(task) } });
     expect(await finished(calls('1a'))).toEqual(['1', 'SyntaxError']);
   });
+});
+
+describe('a window that fails as a whole', () => {
+  const rows = (count: number) => Array.from({ length: count }, (_, at) => String(at));
+  const large = { window: { size: 200, withinMs: 100 } };
+  /** A solver that throws these errors, one in each call, and then succeeds. */
+  const throwing =
+    (...errors: Error[]) =>
+    (tasks: string[]) =>
+      errors.length > 0 ? Promise.reject(errors.shift()) : tasks;
+
+  test('is retried as it was, after the longest delay of its tasks', async () => {
+    const { pool, begun } = batching({}, throwing(new Error(), new Error()));
+    const delay = vi.fn((attempt: number) => 100 * attempt).mockReturnValueOnce(1);
+    const results = pool.map([...'abcd'], {
+      retry: { attempts: 3, delay },
+      key: (task) => task === 'c' || task === 'd' || task,
+    });
+    expect(await finished(results)).toEqual([...'abcd']);
+    expect(begun).toEqual(['abc@0', 'abc@110', 'abc@320', 'd@330']);
+  });
+
+  test('is retried after a timeout', async () => {
+    let calls = 0;
+    const { pool, begun } = batching({}, (tasks) => (calls++ === 0 ? after(15).then(() => tasks) : tasks));
+    expect(await finished(pool.map([...'abc'], { timeout: 20, retry: 1 }))).toEqual([...'abc']);
+    expect(begun).toEqual(['abc@0', 'abc@25']);
+  });
+
+  test('is retried only for the calls whose rule says so', async () => {
+    const { begun, call, calls } = batching({}, throwing(new Error()));
+    await finished(Promise.all([calls('ab', { retry: { attempts: 2, delay: 50 } }), call('c')]));
+    expect(begun).toEqual(['abc@0', 'c@10', 'ab@60']);
+  });
+
+  test('is halved at once if when says no, and a half may still be retried', async () => {
+    const { pool, begun } = batching({}, throwing(new TypeError(), new RangeError()));
+    await finished(pool.map([...'abc'], { retry: { attempts: 2, when: (error) => error instanceof RangeError } }));
+    expect(begun).toEqual(['abc@0', 'ab@10', 'ab@20', 'c@30']);
+  });
+
+  test('ends its stream if when throws', async () => {
+    const { pool } = batching({}, throwing(new Error()));
+    const when = () => BigInt('no') > 0;
+    await expect(finished(pool.map([...'abc'], { retry: { attempts: 2, when } }))).rejects.toThrow(SyntaxError);
+  });
+
+  test.each(['0', '77', '199'])('gives up row %s in two calls for each halving', async (bad) => {
+    const { pool, begun } = batching(large, (tasks) => (tasks.includes(bad) ? Promise.reject(new Error()) : tasks));
+    const letters: unknown[] = [];
+    const results = pool.map(rows(200), { deadLetters: ({ task, attempts }) => letters.push([task, attempts]) });
+    expect(await finished(results)).toEqual(rows(200).filter((row) => row !== bad));
+    expect(letters).toEqual([[bad, 1]]);
+    expect(begun.length).toBeLessThanOrEqual(1 + 2 * 8);
+  });
+
+  test.each([
+    ['slows down in an outage', (_: string) => Date.now() < 100, (calls: number) => calls < 70, 180],
+    [
+      'does not slow down for many bad rows',
+      (row: string) => Number(row) % 4 === 0,
+      (calls: number) => calls > 200,
+      150,
+    ],
+  ])('%s', async (_what, isBad, isRight, leastDone) => {
+    let calls = 0;
+    const solve = (tasks: string[]) => {
+      calls++;
+      return tasks.some(isBad) ? Promise.reject(new Error()) : tasks;
+    };
+    const pool = openPool(inlineBatchWorker(solve), { size: 1, ...large });
+    const results = pool.map(rows(200), { deadLetters: () => undefined });
+    await pass(99);
+    expect(calls).toSatisfy(isRight);
+    expect((await finished(results)).length).toBeGreaterThanOrEqual(leastDone);
+    await pool.close();
+  });
+
+  test('with RetryAfterError rests its stream, with the windows that wait', async () => {
+    const { pool, begun, contexts } = batching({ size: 2 }, throwing(new RetryAfterError(500)));
+    const source = new Subject<string>();
+    const results = all(pool.solve(source));
+    for (const task of 'abcd') source.next(task);
+    await pass(200);
+    source.complete();
+    expect(await finished(results)).toEqual([...'abcd']);
+    expect(begun).toEqual(['abc@0', 'abc@510', 'd@510']);
+    expect(contexts[1]?.attempts).toEqual([1, 1, 1]);
+  });
+});
+
+test('a RetryAfterError in place of a result rests the key of that task', async () => {
+  const { pool, begun } = batching({}, (tasks) =>
+    tasks.map((task) => (task === '1' && Date.now() < 100 ? new RetryAfterError(500) : task)),
+  );
+  await finished(pool.map([...'1a2b'], { key: isDigit }));
+  expect(begun).toEqual(['1a@0', 'b@10', '1@510', '2@520']);
 });
 
 test('too few results fail all tasks of the window, which does not run again', async () => {

@@ -2,7 +2,7 @@ import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Restored } from '../../../base/contract/source.js';
 import type { Task } from '../../../base/contract/task.js';
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
-import { decodeError } from '../../../base/wire/decode-error.js';
+import { decodeError, restMsOf } from '../../../base/wire/decode-error.js';
 import type { EncodedError, OutcomesFrame, PartsFrame } from '../../../base/wire/worker-frames.js';
 import { retryAfter, taskError, timeoutError } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure } from '../../journal/format/failure-codec.js';
@@ -94,6 +94,11 @@ export class InheritedAnswers {
     const failures = found?.parts.has(given) && !isSpent ? [] : [...(found?.failures ?? [])];
     for (const [attempt, failure] of failures.sort(([a], [b]) => a - b)) {
       if (attempt <= task.attempts) continue;
+      const restMs = typeof failure === 'number' ? undefined : restMsOf(failure);
+      if (restMs !== undefined) {
+        ledger.note(name, { dueAt: timeOfDay + restMs });
+        continue;
+      }
       task.losses += attempt - 1 - task.attempts;
       task.attempts = attempt - 1;
       const isLate = typeof failure === 'number';
@@ -149,13 +154,17 @@ export class InheritedAnswers {
 /** Begins the names of the children of one task in an answer. Every controller that reads the answer finds the same names. */
 export const familyOf = ({ family }: About, at: number): string => `${family}.${at}`;
 
-/** Records that a task which may be begun only once is in the hands of a host, or has come back untouched. */
+/** Records that a task which may be begun only once is in the hands of a host, or has come back at no cost. */
 export function noteBegun(ledger: RunLedger, answer: Answer, { names, attempts }: About, at: number): void {
-  const isReturned = answer.type === 'frame' && answer.frame.type === 'returned';
+  const frame = answer.type === 'frame' ? answer.frame : undefined;
+  const isReturned = frame?.type === 'outcomes' ? isFree(frame, at) : frame?.type === 'returned';
   const name = itemAt(names, at);
   if ((isReturned || answer.type === 'begun') && ledger.isOpen(name))
     ledger.note(name, { begun: isReturned ? 0 : (attempts?.[at] ?? 1) });
 }
+
+const isFree = ({ isFailedWindow, failed, values }: OutcomesFrame, at: number): boolean =>
+  isFailedWindow ?? (failed?.includes(at) === true && restMsOf(values[at] as EncodedError) !== undefined);
 
 /** Returns the results from number `from` on, if the task has succeeded and none is missing. */
 function resultsOf({ outcome, parts }: Found, from: number): unknown[] | undefined {

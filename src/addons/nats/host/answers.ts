@@ -66,6 +66,10 @@ export function sendOutcomes(span: Span, whole: OutcomesFrame): void {
   try {
     sendFrame(batch, frame, about);
   } catch (error) {
+    if (frame.isFailedWindow) {
+      const values = frame.values.with(0, encodeError(cloneError('error', frame.values[0], error)));
+      return sendFrame(batch, { ...frame, values }, about);
+    }
     if (count === 1) return sendFailure(batch, position, cloneError('result', frame.values[0], error), frame.ranMs);
     for (let i = 0; i < count; i++) sendOutcomes({ batch, position: position + i, at: at + i, count: 1 }, whole);
   }

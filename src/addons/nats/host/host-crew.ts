@@ -5,9 +5,9 @@ import type { MemberState } from '../../../base/contract/quorum.js';
 import type { SolverOffer } from '../../../base/contract/solver.js';
 import type { WorkerId } from '../../../base/contract/task.js';
 import { SpawnError, TeardownError } from '../../../base/errors/error-classes.js';
-import { decodeError } from '../../../base/wire/decode-error.js';
+import { decodeError, restMsOf } from '../../../base/wire/decode-error.js';
 import { elapsedMs, type RunningLease } from '../../../base/wire/shared-lease-state.js';
-import type { UpFrame } from '../../../base/wire/worker-frames.js';
+import type { EncodedError, UpFrame } from '../../../base/wire/worker-frames.js';
 import type { PrintedBy } from '../../../platform/platform-types.js';
 import {
   type Crew,
@@ -123,7 +123,8 @@ export class HostCrew implements CrewEvents {
     else if (frame.type === 'outcomes') {
       this.membership.workerAnswered(id, frame.values.length, frame.ranMs);
       counts.done += frame.values.length;
-      counts.failed += frame.failed?.length ?? 0;
+      counts.failed +=
+        frame.failed?.filter((at) => restMsOf(frame.values[at] as EncodedError) === undefined).length ?? 0;
       counts.busyMs += frame.ranMs;
     }
     if (worker) relay.receive(worker, frame);

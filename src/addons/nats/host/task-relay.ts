@@ -93,6 +93,9 @@ export class TaskRelay {
     else if (frame.type === 'returned') {
       this.returned(worker, frame.leases);
       for (const slot of worker.asking.splice(0)) endReturn(slot);
+    } else if (frame.type === 'paused') {
+      // The request of the controller would come after these tasks have begun.
+      for (const slot of [...worker.slots]) this.revoke(slot, Number.POSITIVE_INFINITY);
     } else if (frame.type === 'progress') sendProgress(worker, frame);
     else if (frame.type === 'parts') for (const run of frame.runs) this.emitted(worker, run);
   }

@@ -8,6 +8,7 @@ import { recordResults } from '../model/result-bytes.js';
 import { releaseResultCredit } from '../model/result-room.js';
 import { recordServiceTime } from '../model/task-cost.js';
 import { settleCharge } from '../rules/fairness.js';
+import { postpone } from '../rules/rests.js';
 import { failAttempt } from './fail-attempt.js';
 import { settleCancelled } from './on-cancel.js';
 import { addChildren } from './on-feed-input.js';
@@ -61,6 +62,7 @@ function settleOther(state: PlanState, event: Answered, task: Task, other: Other
     settleCancelled(feed, [task], other.thrown, commands);
   } else if ('error' in other) {
     const failure = { error: other.error, workerId: event.worker, ranMs, host: event.host };
+    if (other.restMs !== undefined) return postpone(state, feed, task, failure, other.restMs, commands);
     failAttempt(state, feed, task, failure, other.retryAfterMs, commands);
   } else {
     feed.queue.settled([task]);

@@ -82,6 +82,7 @@ function newFeed(config: FeedConfig, turn: number, queue: TaskQueue, lane: Lane 
     inFlight: 0,
     waitingRetry: new Set(),
     delayed: undefined,
+    rests: undefined,
     lane,
     lockedKeys: new Map(),
     done: 0,

@@ -13,7 +13,12 @@ export interface FailedAnswer {
   readonly error: Error;
   /** Milliseconds until the next attempt; undefined if there is none. */
   readonly retryAfterMs: number | undefined;
+  /** Set if the solver threw a `RetryAfterError`: its milliseconds. The retry rule was not asked then. */
+  readonly restMs?: number | undefined;
 }
+
+/** The tasks of a failed window whose retry rules allow it another run, with their delays in ms. */
+export type WindowRetries = ReadonlyMap<Task, number>;
 
 /**
  * Child tasks: the position of their parent in the answer, their values and, if the feed uses marks, one mark for each.
@@ -118,7 +123,13 @@ export type PlanEvent =
       readonly host?: string | undefined;
     }
   /** A window of several tasks has failed as a whole, or could not be sent: then `ranMs` is undefined. */
-  | { readonly type: 'window-failed'; readonly worker: WorkerId; readonly first: LeaseId; readonly ranMs?: number }
+  | {
+      readonly type: 'window-failed';
+      readonly worker: WorkerId;
+      readonly first: LeaseId;
+      readonly ranMs?: number;
+      readonly retries?: WindowRetries | undefined;
+    }
   /** The worker returned these leases. They were not started and never will be. */
   | {
       readonly type: 'taken-back';
@@ -143,6 +154,8 @@ export type PlanEvent =
       readonly lease: LeaseId;
       readonly error: Error;
       readonly retryAfterMs: number | undefined;
+      /** Set instead of `retryAfterMs` for a window of several tasks. */
+      readonly retries?: WindowRetries | undefined;
       readonly ranMs: number;
       readonly at: number;
       readonly host?: string | undefined;
@@ -235,6 +248,8 @@ export type Command =
   | { readonly type: 'fail-pool'; readonly error: unknown }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
+  /** Only for observers: the solver has asked to run the task later. The plan keeps that time itself. */
+  | { readonly type: 'postponed'; readonly task: Task; readonly last: FailedAttempt; readonly afterMs: number }
   /** Like `retry`, before the first attempt. */
   | { readonly type: 'delay'; readonly task: Task; readonly afterMs: number }
   | { readonly type: 'forget-retry'; readonly task: Task }

@@ -1,3 +1,4 @@
+import type { Heap } from '../../../base/collections/heap.js';
 import type { Rerun } from '../../../base/contract/pool-options.js';
 import type { FeedId, Inherited, LeaseId, Marks, Task, WorkerId } from '../../../base/contract/task.js';
 import type { QueueKind, TaskQueue } from '../../../base/contract/task-queue.js';
@@ -64,6 +65,8 @@ export interface Feed extends FeedConfig {
   readonly waitingRetry: Set<Task>;
   /** Those of them that wait for their delay, with their marks, or for a policy that has parked them. Users see them as queued. */
   delayed: Map<Task, Marks | undefined | 'parked'> | undefined;
+  /** Undefined until a task or a window has had to rest. */
+  rests: Rests | undefined;
   /** Undefined if any worker may get its tasks. */
   readonly lane: Lane | undefined;
   /**
@@ -132,6 +135,14 @@ export interface Feed extends FeedConfig {
   isChanged: boolean;
   /** Whether the feed is in `PlanState.unranked`. */
   needsRanking: boolean;
+}
+
+/** What rests in a feed, and until when, in ms of the pool's clock. */
+export interface Rests {
+  /** When each task is due, and the rest of its key may end. The task may have been cancelled since. */
+  readonly ends: Heap<{ readonly task: Task; readonly at: number }>;
+  /** `NO_KEY` stands for all tasks without a key. */
+  readonly keys: Map<unknown, number>;
 }
 
 /** The lease of an abandoned attempt that keeps its task's key locked. */

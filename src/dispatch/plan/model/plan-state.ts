@@ -88,6 +88,8 @@ export interface PlanState extends Lane {
   readonly totals: RunningTotals;
   /** Ordered feeds with in-flight tasks that have sent partial results. */
   readonly emittingOrderedFeeds: Set<FeedId>;
+  /** Feeds in which something rests. */
+  readonly restingFeeds: Set<Feed>;
   readonly closedFeedCounts: FeedCounters;
   readonly solvers: Map<string, SolverLedger>;
   /** Slots that hosts have brought. A pool on one machine knows its own from the start. */
@@ -155,6 +157,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     revokingWorkers: new Set(),
     totals: { queued: 0, ready: 0, inFlight: 0, unsettled: 0, unanswered: 0, abandoned: 0, busy: 0, free: 0 },
     emittingOrderedFeeds: new Set(),
+    restingFeeds: new Set(),
     newFeedsChargedMs: 0,
     serviceMs: undefined,
     sendMs: undefined,

@@ -20,6 +20,7 @@ import { recordFeedWorker } from '../rules/assign.js';
 import { mostUrgent } from '../rules/call-priority.js';
 import { chargeEstimate, nextFeed, settleCharge, updateRanking } from '../rules/fairness.js';
 import { preemptTask } from '../rules/preempt-for-ordered-head.js';
+import { dueAt } from '../rules/rests.js';
 import { allowance, parks, reportLeased } from './ask-policies.js';
 import { wantedTasks } from './joint-leases.js';
 import type { AssignControl, JointLease } from './policy.js';
@@ -150,7 +151,7 @@ export class Control implements AssignControl {
     return wantedTasks(worker, joint);
   }
 
-  requeue(joint: JointLease, event: PlanEvent & { type: 'window-failed' | 'timed-out' }): Task[] {
+  release(joint: JointLease, event: PlanEvent & { type: 'window-failed' | 'timed-out' }): Task[] {
     const { state } = this;
     const { leases } = joint;
     const worker = state.workers.get(event.worker) as WorkerLedger;
@@ -172,10 +173,17 @@ export class Control implements AssignControl {
     for (const task of tasks) {
       const feed = changeFeed(state, task.feed) as Feed;
       settleCharge(state, feed, 1, (event.ranMs ?? 0) / tasks.length);
-      // As a retry that is due, it waits until its key is unlocked.
       feed.waitingRetry.add(task);
-      retryDue(state, task);
     }
     return tasks;
+  }
+
+  requeue(tasks: readonly Task[], at: number): void {
+    const { state } = this;
+    // As a retry that is due, each waits until its key is unlocked.
+    for (const task of tasks) {
+      if (at > state.now) dueAt(state, state.feeds.get(task.feed) as Feed, task, at);
+      else retryDue(state, task);
+    }
   }
 }

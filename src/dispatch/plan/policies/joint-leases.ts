@@ -1,5 +1,5 @@
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
-import type { Command } from '../model/events-and-commands.js';
+import type { Command, WindowRetries } from '../model/events-and-commands.js';
 import { taskOf } from '../model/leases.js';
 import { ABANDONED, type PlanState, type PlanView, type WorkerLedger } from '../model/plan-state.js';
 import type { WorkerView } from '../model/view.js';
@@ -14,6 +14,25 @@ export const leasesJoinedTo = (
   first: LeaseId,
 ): readonly LeaseId[] | undefined =>
   assigner?.jointLeases(worker).find(({ leases }) => leases[0] === first && leases.length > 1)?.leases;
+
+/** Asks the retry rule of each task in a window that has failed as a whole. Earlier retries of the window count. */
+export function windowRetries(
+  ledger: { readonly state: PlanView; retryAfter(task: Task, thrown: unknown): number | undefined },
+  id: WorkerId,
+  first: LeaseId,
+  thrown: unknown,
+): WindowRetries {
+  const { assigner, workers } = ledger.state;
+  const joint = assigner?.jointLeases(id).find(({ leases }) => leases[0] === first);
+  const delays = new Map<Task, number>();
+  for (const lease of joint?.leases ?? []) {
+    // A rule that throws cancels its stream.
+    const task = taskOf(workers.get(id), lease);
+    const ms = task && ledger.retryAfter({ ...task, attempts: task.attempts + (joint?.retries ?? 0) }, thrown);
+    if (ms !== undefined) delays.set(task as Task, ms);
+  }
+  return delays;
+}
 
 /** Returns the tasks of a joint lease that were not cancelled. */
 export const wantedTasks = (worker: WorkerView, { leases }: JointLease): Task[] =>

@@ -78,6 +78,8 @@ export interface PlanControl {
 /** Leases without gaps, which a worker runs as one task. It knows them by the first. */
 export interface JointLease {
   readonly leases: readonly [LeaseId, ...LeaseId[]];
+  /** How often its tasks were retried together, which is not in their `attempts`. */
+  readonly retries?: number | undefined;
 }
 
 /** Hands out tasks in joint leases. This replaces the rules for batches, credit and work stealing. */
@@ -109,6 +111,8 @@ export interface AssignControl extends PlanControl {
   lease(worker: WorkerId, tasks: readonly Task[]): JointLease;
   /** Returns the tasks of a joint lease that were not cancelled. */
   tasksOf(worker: WorkerView, joint: JointLease): Task[];
-  /** Queues the tasks of a joint lease that has failed or timed out. None loses an attempt. Returns them. */
-  requeue(joint: JointLease, event: PlanEvent & { type: 'window-failed' | 'timed-out' }): Task[];
+  /** Ends a joint lease that has failed or timed out. Returns its tasks, which lose no attempt and wait for `requeue`. */
+  release(joint: JointLease, event: PlanEvent & { type: 'window-failed' | 'timed-out' }): Task[];
+  /** Queues released tasks at a time. */
+  requeue(tasks: readonly Task[], at: number): void;
 }

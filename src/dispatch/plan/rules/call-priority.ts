@@ -13,6 +13,7 @@ export function rankCalls(state: PlanState, feed: Feed): void {
   while (plain.inner) [outer, plain] = [plain, plain.inner];
   if (!(plain instanceof FifoQueue)) return;
   const ranked = new PriorityQueue();
+  ranked.isResting = plain.isResting;
   const { returned } = plain;
   const tasks = plain.clear();
   ranked.putBack(tasks.splice(0, returned));

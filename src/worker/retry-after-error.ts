@@ -1,0 +1,44 @@
+import { describeValue } from '../base/errors/describe-value.js';
+
+/** The longest time that a timer can wait. */
+const LONGEST_MS = 2 ** 31 - 1;
+
+/**
+ * Throw this in a solver to run the task again after `ms`, for example when a service answers with 429 and
+ * `Retry-After`. It costs no attempt and needs no `retry`. A batch solver throws it for its whole window, or returns it
+ * in place of one result. The idea is the `RateLimitError` of BullMQ.
+ *
+ * Meanwhile the `key` of the task rests: none of its tasks starts, and their order is kept. If the task has no key, its
+ * stream rests, or all `run()` calls of its solver that have no key. Tasks that wait in workers are taken back, and those
+ * that run go on. The rest holds within one pool, even if the task is cancelled.
+ *
+ * The task counts in `PoolStatus.waitingRetry`, and the channel `rearguard:task:retry` reports it. A task that cannot run
+ * again, because it has moved something or because of `rerun: 'fail'`, fails with this error as its `cause`.
+ *
+ * **Cancellation** A task may ask any number of times, and `close()` waits for it. To set a limit, give a `signal` such as
+ * `AbortSignal.timeout(60_000)`, or close with `waiting: 'cancel'`.
+ *
+ * @example
+ * {@includeCode ../../docs/snippets/how-to/fetch.worker.ts}
+ */
+export class RetryAfterError extends Error {
+  override readonly name: string = 'RetryAfterError';
+  /** Milliseconds until the task runs again. */
+  readonly ms: number;
+  /** Marks the error on its way to the pool, where its class is unknown. @internal */
+  readonly isRetryAfter = true;
+
+  /**
+   * @param ms - milliseconds from 0, up to 2,147,483,647. The task waits at least 1 ms. `Retry-After` counts seconds, and
+   * may be missing or a date.
+   * @throws RangeError: `ms` is anything else, such as `NaN`. Unless the solver catches it, the attempt fails.
+   */
+  constructor(ms: number, options?: ErrorOptions) {
+    if (!(typeof ms === 'number' && ms >= 0 && ms <= LONGEST_MS)) {
+      const wanted = `a number of milliseconds from 0, up to ${LONGEST_MS}`;
+      throw new RangeError(`RetryAfterError(ms): ms must be ${wanted}: got ${describeValue(ms)}`, options);
+    }
+    super(`run again in ${ms} ms`, options);
+    this.ms = ms;
+  }
+}
