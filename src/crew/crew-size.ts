@@ -6,19 +6,16 @@ export interface CrewSize {
 
 /** Number of slots in a crew. */
 export interface Headcount {
-  /** Slots with a worker that is to stay, or with one that is about to start. */
+  /** Slots with a worker that is to stay, or with one that is about to start, and those that are down. */
   readonly filled: number;
-  /** All slots, including those that were given up and those whose worker is leaving. */
+  /** All slots, including those whose worker is leaving. */
   readonly slots: number;
 }
 
 /** Returns how many workers there should be if the current tasks could use `wanted`. */
 export const targetSize = ({ min, max }: CrewSize, wanted: number): number => Math.min(max, Math.max(min, wanted));
 
-/**
- * Returns how many slots to add. A slot that was given up counts against `max`, and so does one whose worker has not
- * left yet.
- */
+/** Returns how many slots to add. A slot whose worker has not left yet counts against `max`. */
 export const growth = ({ max }: CrewSize, target: number, { filled, slots }: Headcount): number =>
   Math.max(0, Math.min(target - filled, max - slots));
 

@@ -9,9 +9,10 @@ import type { Revoked } from '../base/wire/task-claims.js';
 import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/wire/worker-frames.js';
 import type { CrewSize } from './crew-size.js';
 import type { Loss, OpenLink } from './link/link.js';
-import { forcedLoss } from './restart-policy.js';
+import { lowLimitWarning, STAGGER } from './recycle-policy.js';
+import { describeLoss, forcedLoss } from './restart-policy.js';
 import { SlotManager } from './slot-manager.js';
-import { type CancelTimer, type StartTimer, timersOf } from './timers.js';
+import { type CancelTimer, jitterFrom, type StartTimer, timersOf } from './timers.js';
 import { WorkerLifecycle } from './worker-lifecycle.js';
 import {
   clearServiceTimers,
@@ -24,6 +25,8 @@ import {
 
 /** Time between two looks for answers that wait in a worker behind a long task. They are found at the second. */
 const COLLECT_MS = 10;
+/** Minimum time between two warnings that the crew is short. */
+const WARNING_MS = 10_000;
 
 /** Configuration of a crew. */
 export interface CrewConfig {
@@ -48,6 +51,21 @@ export interface CrewConfig {
    * change.
    */
   readonly fair?: ((timer: StartTimer) => StartTimer) | undefined;
+  /** Timers that do not keep the process alive, for the backoff. Default: `background`. */
+  readonly backoff?: StartTimer | undefined;
+  /** Where the jitter begins, from 0 to 1. Default 0, so that tests in virtual time repeat. */
+  readonly seed?: number | undefined;
+  /** The crew serves one run: if `setup` fails before any worker was ready, it gives up. */
+  readonly isOneOff?: boolean | undefined;
+  warn?(message: string): void;
+}
+
+/** A time in which no worker takes tasks, and none can be started. */
+export interface Outage {
+  /** The latest failure. */
+  readonly loss: Loss;
+  /** When it began, by the clock of the crew. Workers that came and failed again in between do not count. */
+  readonly since: number;
 }
 
 /** What the crew reports to the rest of the pool. */
@@ -72,7 +90,9 @@ export interface CrewEvents {
   retiring(id: WorkerId): void;
   /** The thread of a worker is gone. `replaced`: another worker has its slot, or none is needed. */
   workerExited(id: WorkerId, replaced: boolean): void;
-  /** No worker is left and none can be started. */
+  /** An outage has begun or has a new failure; undefined: it is over. The crew keeps trying. */
+  outage(outage: Outage | undefined): void;
+  /** No worker has ever been ready, and the crew has given up. */
   noWorkersLeft(loss: Loss): void;
 }
 
@@ -84,9 +104,18 @@ export class Crew {
   private nextId = 1;
   private stopping = false;
   private keepsProcessAlive = true;
-  /** The loss after which a slot was last given up. */
+  /** The loss after which a slot was last down. */
   private lastLoss: Loss | undefined;
-  private hasReportedNoWorkers = false;
+  /** That worker was lost while it was idle, so the next one may well run tasks. */
+  private wasIdle = false;
+  private reportedLoss: Loss | undefined;
+  /** A worker has been ready, or has at least come to its `setup` in a crew that can wait for that to work. */
+  private mayHeal = false;
+  private isClosed = false;
+  /** When the user was told that the crew is short; undefined once that is over. */
+  private warnedAt: number | undefined;
+  private hasWarnedOfLimit = false;
+  private readonly jitter: () => number;
   private collectTimer: CancelTimer | undefined;
   private readonly config: CrewConfig;
   private readonly events: CrewEvents;
@@ -98,9 +127,12 @@ export class Crew {
     this.events = events;
     const { size, concurrency, recycle, idleTimeout, stopTimeout } = config;
     const timer = timersOf(config.clock);
-    const { background = timer, fair = (same) => same } = config;
+    const { background = timer, backoff = background, fair = (same) => same, spareWorkers = 0 } = config;
+    const now = (): number => config.clock.now();
+    const jitter = jitterFrom(config.seed ?? 0);
+    this.jitter = jitterFrom(config.seed ?? 0);
     this.slotManager = new SlotManager(
-      { size, concurrency, recycle, timer, background, idleTimeout, spareWorkers: config.spareWorkers ?? 0 },
+      { size, concurrency, recycle, timer, background, backoff, now, jitter, idleTimeout, spareWorkers },
       {
         open: (slot, as) => this.open(slot, as),
         startCancelled: (id) => this.events.startCancelled(id),
@@ -109,10 +141,9 @@ export class Crew {
         replacementLost: ({ id, slot }, loss) => this.events.replacementFailed(id, slot.worker?.id, loss),
       },
     );
-    const isFixed = size.min === size.max;
     this.lifecycle = new WorkerLifecycle(
       {
-        idleTimeout: isFixed ? undefined : idleTimeout,
+        idleTimeout: () => (this.isFixed ? Number.POSITIVE_INFINITY : idleTimeout),
         ageLimit: recycle.afterMs,
         stopTimeout,
         background,
@@ -141,6 +172,23 @@ export class Crew {
   /** Whether no worker is left and none is about to start. */
   get isEmpty(): boolean {
     return this.workers.size === 0 && !this.slotManager.isAwaiting;
+  }
+
+  /** See `Pool.ready`. */
+  get isReady(): boolean {
+    return this.slotManager.isReady;
+  }
+
+  private get isFixed(): boolean {
+    const { min, max } = this.slotManager.limits;
+    return min === max;
+  }
+
+  /** Changes the number of workers. Those that are too many finish their tasks first. */
+  resize(size: CrewSize): void {
+    const wasFixed = this.isFixed;
+    this.slotManager.resize(size);
+    if (wasFixed !== this.isFixed) for (const worker of this.workers.values()) this.lifecycle.watchIdle(worker);
   }
 
   /** Sends a frame to a worker. Throws, and sends nothing, if a value in the frame cannot be cloned. */
@@ -218,13 +266,14 @@ export class Crew {
 
   /** Starts no more workers, and cancels the starts that are due. */
   stopReplacing(): void {
+    this.isClosed = true;
     this.slotManager.close();
   }
 
   /** Tells all workers to tear down and leave. A worker that has not left within `stopTimeout` is terminated. */
   stop(abort?: EncodedError): void {
     this.stopping = true;
-    this.slotManager.close();
+    this.stopReplacing();
     for (const worker of [...this.workers.values()]) this.lifecycle.requestStop(worker, undefined, abort);
   }
 
@@ -238,6 +287,7 @@ export class Crew {
   keepProcessAlive(keepsProcessAlive: boolean): void {
     if (keepsProcessAlive === this.keepsProcessAlive) return;
     this.keepsProcessAlive = keepsProcessAlive;
+    this.slotManager.keepProcessAlive(keepsProcessAlive);
     for (const { link } of this.workers.values()) link.keepProcessAlive(keepsProcessAlive);
   }
 
@@ -261,7 +311,8 @@ export class Crew {
       lost: (loss) => this.lost(worker, loss),
       exited: () => this.exited(worker),
     });
-    const worker = newSupervisedWorker(id, slot, link);
+    const share = this.slotManager.limits.max > 1 ? 1 - STAGGER * this.jitter() : 1;
+    const worker = newSupervisedWorker(id, slot, link, share);
     slot[as] = worker;
     this.workers.set(id, worker);
     if (!this.keepsProcessAlive) link.keepProcessAlive(false);
@@ -280,6 +331,9 @@ export class Crew {
 
   private receive(worker: SupervisedWorker, frame: UpFrame): void {
     if (frame.type === 'ready') {
+      const warning = !this.hasWarnedOfLimit && frame.memory && lowLimitWarning(this.config.recycle, frame.memory);
+      if (warning) this.config.warn?.(warning);
+      this.hasWarnedOfLimit ||= !!warning;
       this.events.offered?.(frame.offer);
       return this.ready(worker);
     }
@@ -298,13 +352,16 @@ export class Crew {
   }
 
   private ready(worker: SupervisedWorker): void {
-    if (worker.phase !== 'starting') return;
+    // A probe was terminated when the crew closed.
+    if (worker.phase !== 'starting' || (this.isClosed && worker.slot.isDown)) return;
+    this.mayHeal = true;
     this.lifecycle.ready(worker);
     for (const message of this.broadcasts) worker.link.send({ type: 'broadcast', message });
     // Report the new worker before the one that it replaces retires. A listener may stop the whole crew, so check
     // again.
     this.lifecycle.report(worker);
     if (isListening(worker)) this.slotManager.ready(worker);
+    this.review();
   }
 
   private answered(worker: SupervisedWorker, frame: OutcomesFrame): void {
@@ -324,11 +381,13 @@ export class Crew {
     this.slotManager.adjust();
     this.lifecycle.stopped(worker);
     this.events.workerExited(worker.id, worker.retired);
-    if (this.slotManager.isGivenUp) this.reportNoWorkers();
+    this.review();
   }
 
   private lost(worker: SupervisedWorker, loss: Loss): void {
-    if (worker.terminationReason === undefined) this.handleLoss(worker, loss);
+    // That a probe fails is no news, and no failure of the shutdown.
+    if (this.isClosed && worker.slot.isDown) this.exited(worker);
+    else if (worker.terminationReason === undefined) this.handleLoss(worker, loss);
     // All workers are leaving, so a forced end is not reported as a loss.
     else if (this.stopping) this.exited(worker);
     else this.handleLoss(worker, forcedLoss(worker.terminationReason, loss));
@@ -339,22 +398,40 @@ export class Crew {
     const running = loss.isUnreadable ? undefined : worker.link.running();
     this.remove(worker);
     // Update the slot first: a listener that is told of the loss may stop the whole crew.
-    const keepsSlot = this.slotManager.lost(worker, loss, running);
-    if (!keepsSlot) this.lastLoss = loss;
+    const { clock, isOneOff } = this.config;
+    this.mayHeal ||= !isOneOff && !loss.atLoad;
+    if (clock.now() - (this.warnedAt ?? 0) > WARNING_MS && this.slotManager.isSound) this.warnedAt = undefined;
+    if (!this.slotManager.lost(worker, loss, running)) {
+      this.lastLoss = loss;
+      this.wasIdle = !loss.atStart && worker.inHand === 0;
+    }
     // Report the loss and the next worker before the state: with the last member's state the whole pool may end.
     this.events.lost(worker.id, loss, running);
     this.reserve(worker.slot);
-    if (keepsSlot) this.slotManager.adjust();
+    this.slotManager.adjust();
     this.lifecycle.lost(worker);
-    this.events.workerExited(worker.id, keepsSlot && !this.stopping);
-    if (!keepsSlot || this.slotManager.isGivenUp) this.reportNoWorkers();
+    this.events.workerExited(worker.id, !this.stopping);
+    this.review();
   }
 
-  private reportNoWorkers(): void {
-    if (this.stopping || this.hasReportedNoWorkers || !this.isEmpty || !this.lastLoss) return;
-    this.hasReportedNoWorkers = true;
-    this.slotManager.close();
-    this.events.noWorkersLeft(this.lastLoss);
+  /** Warns of slots that are down, and reports an outage or its end. */
+  private review(): void {
+    const { lastLoss: loss, slotManager, config } = this;
+    if (!loss || this.isClosed) return;
+    const { down, isOut } = slotManager;
+    if (!this.mayHeal) {
+      if (!isOut) return;
+      this.stopReplacing();
+      return this.events.noWorkersLeft(loss);
+    }
+    if (down.length > 0 && this.warnedAt === undefined) {
+      this.warnedAt = config.clock.now();
+      config.warn?.(`the pool is short of workers, and keeps trying to start them: the last one ${describeLoss(loss)}`);
+    }
+    const blocking = isOut && !this.wasIdle ? loss : undefined;
+    if (blocking === this.reportedLoss) return;
+    this.reportedLoss = blocking;
+    this.events.outage(blocking && { loss, since: Math.max(...down.map(({ downSince }) => downSince)) });
   }
 
   private remove(worker: SupervisedWorker): void {

@@ -1,23 +1,27 @@
+import { describeThrown } from '../base/errors/describe-thrown.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { Loss } from './link/link.js';
 
-/** Number of failures in a row after which a slot stays empty. */
-const MAX_FAILURES = 3;
+/** Number of failures in a row after which a slot is down. */
+export const MAX_FAILURES = 3;
+/** The failures of a slot expire when its worker has been ready for so long, and holds no task. */
+export const STABLE_MS = 1_000;
 const INITIAL_DELAY_MS = 50;
-
-/** What to do about a slot whose worker was lost. */
-export type Replacement = { readonly kind: 'start'; readonly afterMs: number } | { readonly kind: 'give-up' };
+const MAX_DELAY_MS = 5_000;
 
 /**
- * Decides whether and when a lost worker is replaced. Only failures of the worker itself count: at its start, or while
- * it had no tasks. If a task caused the loss, it counts against the task.
+ * Returns the milliseconds until a lost worker is replaced: capped exponential backoff, with the "equal jitter" of
+ * Marc Brooker's "Exponential Backoff And Jitter" (2015) once the slot is down. Only failures of the worker itself
+ * count: at its start, or while it ran no task. If a task caused the loss, it counts against the task.
  *
  * @param failures - number of failures of this slot in a row, including this one; 0 if a task caused the loss
+ * @param jitter - from 0 to 1
  */
-export function replacement(failures: number): Replacement {
-  if (failures >= MAX_FAILURES) return { kind: 'give-up' };
-  return { kind: 'start', afterMs: failures <= 1 ? 0 : INITIAL_DELAY_MS * 2 ** (failures - 2) };
-}
+export const restartDelay = (failures: number, jitter = 0): number =>
+  failures <= 1 ? 0 : Math.ceil(Math.min(MAX_DELAY_MS, INITIAL_DELAY_MS * 2 ** (failures - 2)) * (1 - jitter / 2));
+
+export const describeLoss = ({ reason, cause }: Loss): string =>
+  cause === undefined ? reason : `${reason} (${describeThrown(cause)})`;
 
 /**
  * Whether a worker was lost by itself, not because of a task.

@@ -4,7 +4,7 @@ import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import { type CrewSize, growth, surplus, targetSize } from './crew-size.js';
 import type { Loss } from './link/link.js';
 import { hasRunAllTasks, recycleRetryDelay, shouldRecycle } from './recycle-policy.js';
-import { isOwnFault, replacement } from './restart-policy.js';
+import { isOwnFault, MAX_FAILURES, restartDelay, STABLE_MS } from './restart-policy.js';
 import type { CancelTimer, StartTimer } from './timers.js';
 import {
   cancelSlotTimers,
@@ -14,6 +14,9 @@ import {
   type SupervisedWorker,
   type WorkerSlot,
 } from './worker-slot.js';
+
+/** Time between two looks for spare workers if `idleTimeout` is `Infinity`. They must leave, because they are beyond `size`. */
+const SPARE_REVIEW_MS = 10_000;
 
 export interface SlotManagerConfig {
   readonly size: CrewSize;
@@ -26,6 +29,11 @@ export interface SlotManagerConfig {
   readonly timer: StartTimer;
   /** Timers that do not keep the process alive. */
   readonly background: StartTimer;
+  /** The same for the wait between two probes. */
+  readonly backoff: StartTimer;
+  now(): number;
+  /** Returns a number from 0 to 1. */
+  jitter(): number;
 }
 
 /** What the slot manager lets the crew do. */
@@ -45,16 +53,23 @@ export interface SlotActions {
 /**
  * Manages the slots of a crew: adds and removes slots, fills empty ones, and replaces workers that have served long
  * enough.
+ *
+ * Slots that are down work like a circuit breaker (Nygard, "Release It!"): one of them at a time starts a worker, the
+ * probe. When that is ready, all are filled again.
  */
 export class SlotManager {
+  /** The size that the user has asked for. */
+  limits: CrewSize;
   private readonly slots = new Set<WorkerSlot>();
-  /** The configured size, with the spare workers that are allowed now. */
+  /** That size, with the spare workers that are allowed now. */
   private size: CrewSize;
   private wanted = 0;
   private target: number;
   /** Number of workers that wait for a consumer: now, and at most since the last review of the spare ones. */
   private readonly held = { now: 0, peak: 0 };
   private spareTimer: CancelTimer | undefined;
+  private nextProbe: { readonly at: number; readonly cancel: CancelTimer } | undefined;
+  private keepsProcessAlive = true;
   private closed = false;
   private readonly config: SlotManagerConfig;
   private readonly actions: SlotActions;
@@ -62,7 +77,7 @@ export class SlotManager {
   constructor(config: SlotManagerConfig, actions: SlotActions) {
     this.config = config;
     this.actions = actions;
-    this.size = config.size;
+    this.size = this.limits = config.size;
     this.target = config.size.min;
   }
 
@@ -72,10 +87,37 @@ export class SlotManager {
     return false;
   }
 
-  /** Whether there are as many slots as allowed and all of them were given up. */
-  get isGivenUp(): boolean {
-    for (const { givenUp } of this.slots) if (!givenUp) return false;
-    return this.slots.size >= this.config.size.max;
+  /** The slots that are down. */
+  get down(): WorkerSlot[] {
+    return [...this.slots].filter(({ isDown }) => isDown);
+  }
+
+  /** Whether there are slots, and all of them are down. */
+  get isOut(): boolean {
+    for (const { isDown } of this.slots) if (!isDown) return false;
+    return this.slots.size > 0;
+  }
+
+  /** Whether the minimum number of workers is ready, not counting the slots that are down, unless all are. */
+  get isReady(): boolean {
+    return !this.isOut && this.serving >= Math.min(this.limits.min, this.slots.size - this.down.length);
+  }
+
+  /** Whether no slot has a row of failures that has taken it down. */
+  get isSound(): boolean {
+    return [...this.slots].every(({ failures }) => failures < MAX_FAILURES);
+  }
+
+  resize(size: CrewSize): void {
+    const spares = this.size.max - this.limits.max;
+    this.limits = size;
+    this.allowSpares(spares);
+  }
+
+  /** Sets whether the wait for the next probe keeps the process alive. */
+  keepProcessAlive(keepsProcessAlive: boolean): void {
+    this.keepsProcessAlive = keepsProcessAlive;
+    if (this.nextProbe) this.armProbe(this.nextProbe.at);
   }
 
   /** Sets how many workers the current tasks could use. */
@@ -89,19 +131,20 @@ export class SlotManager {
 
   /** See `Crew.setHeldWorkers`. */
   setHeldWorkers(count: number, isStarving: boolean): boolean {
-    const { held, config } = this;
+    const { held, config, limits } = this;
     held.now = count;
     held.peak = Math.max(held.peak, count);
     const spares = Math.min(count, config.spareWorkers);
-    if (isStarving && config.size.max + spares > this.size.max) this.allowSpares(spares);
+    if (isStarving && limits.max + spares > this.size.max) this.allowSpares(spares);
     let workers = 0;
-    for (const { givenUp, predecessor } of this.slots) workers += Number(!givenUp) + Number(predecessor !== undefined);
+    for (const { isDown, predecessor } of this.slots) workers += Number(!isDown) + Number(predecessor !== undefined);
     return count >= workers;
   }
 
   /** Starts missing workers, and retires workers that have been idle too long and are not needed. */
   adjust(): void {
-    while (!this.closed && growth(this.size, this.target, countSlots(this.slots)) > 0) {
+    this.trim();
+    while (!this.closed && !this.isOut && growth(this.size, this.target, countSlots(this.slots)) > 0) {
       const slot = emptySlot();
       this.slots.add(slot);
       this.actions.open(slot, 'worker');
@@ -113,7 +156,10 @@ export class SlotManager {
   close(): void {
     this.closed = true;
     this.spareTimer?.();
+    this.cancelProbe();
     for (const slot of this.slots) this.cancelStart(slot);
+    // No task waits for a probe, and its setup may hang.
+    for (const { worker } of this.down) void worker?.link.terminate();
   }
 
   /**
@@ -122,7 +168,11 @@ export class SlotManager {
    */
   ready(worker: SupervisedWorker): void {
     const { slot } = worker;
-    if (slot.replacement !== worker) return this.actions.admit(worker);
+    if (slot.isDown) this.revive();
+    if (slot.failures > 0) this.expireFailures(worker);
+    // A listener may have stopped the crew.
+    if (worker.phase !== 'ready') return;
+    if (slot.replacement !== worker) return this.excess > 0 ? this.actions.retire(worker) : this.actions.admit(worker);
     slot.failedReplacements = 0;
     if (slot.worker) this.actions.retire(slot.worker);
     this.handOverSlot(slot);
@@ -147,10 +197,10 @@ export class SlotManager {
     // Only one extra worker per slot: the predecessor must be gone before the next replacement starts.
     if (this.closed || slot.predecessor || !isSteady(worker) || !shouldRecycle(recycle, worker)) return;
     // Do not replace a worker that is not needed: the new one would never be idle long enough to leave.
-    const isUnwanted = worker.inHand === 0 && this.surplus > 0;
+    const isUnwanted = this.excess > 0 || (worker.inHand === 0 && this.surplus > 0);
     // If a replacement has failed and the worker may run no more tasks, it only takes up room for a new one.
     const isExhausted = slot.pendingRecycle !== undefined && hasRunAllTasks(recycle, worker);
-    // A slot that always has a replacement would never be given up.
+    // A slot that always has a replacement would never be down.
     const isFailing = slot.failures > 1;
     if (recycle.overlap === false || isUnwanted || isExhausted || isFailing) this.retireWithoutReplacement(worker);
     else if (!slot.pendingRecycle) this.actions.open(slot, 'replacement');
@@ -175,7 +225,7 @@ export class SlotManager {
     if (!this.promote(slot)) this.slots.delete(slot);
   }
 
-  /** Called when a worker was lost. Returns false if its slot is given up. */
+  /** Called when a worker was lost. Returns false if its slot is down. */
   lost(worker: SupervisedWorker, loss: Loss, running: readonly RunningLease[] | undefined): boolean {
     const { slot } = worker;
     this.clearPredecessor(worker);
@@ -186,27 +236,49 @@ export class SlotManager {
     } else if (slot.worker === worker) {
       slot.worker = undefined;
       slot.failures = isOwnFault(loss, running, worker.inHand) ? slot.failures + 1 : 0;
+      if (slot.failures === MAX_FAILURES) slot.downSince = this.config.now();
       // A slot whose worker has failed with tasks waiting must keep its count, or such workers would be started for ever.
       return this.refillLostSlot(slot, worker.retired && (slot.failures === 0 || worker.inHand === 0));
     }
     return true;
   }
 
-  /** Lets the crew have so many workers beyond `max`, and retires the least busy of those that are too many. */
+  /** Lets the crew have so many workers beyond `max`. */
   private allowSpares(count: number): void {
-    const { size, background, idleTimeout } = this.config;
+    const { background, idleTimeout } = this.config;
     if (this.closed) return;
-    this.size = { min: size.min, max: size.max + count };
-    const steady = [...this.slots].flatMap(({ worker }) => (worker && isSteady(worker) ? [worker] : []));
-    const excess = Math.max(0, countSlots(this.slots).filled - this.size.max);
+    this.size = { min: this.limits.min, max: this.limits.max + count };
     this.target = targetSize(this.size, this.wanted);
     this.spareTimer?.();
     this.held.peak = this.held.now;
     const review = (): void => this.allowSpares(Math.min(count, this.held.peak));
-    this.spareTimer = count + excess > 0 ? background(review, idleTimeout) : undefined;
-    steady.sort((a, b) => a.inHand - b.inHand || b.id - a.id);
-    for (const worker of steady.slice(0, excess)) this.actions.retire(worker);
+    const reviewMs = Number.isFinite(idleTimeout) ? idleTimeout : SPARE_REVIEW_MS;
+    this.spareTimer = count > 0 ? background(review, reviewMs) : undefined;
     this.adjust();
+  }
+
+  /**
+   * Removes slots beyond `max`: empty ones first, then those whose workers are least busy. Workers that are starting or
+   * being replaced have their turn when that is done.
+   */
+  private trim(): void {
+    if (this.closed || this.slots.size <= this.size.max) return;
+    for (const slot of [...this.down, ...this.slots])
+      if (!slot.worker && countSlots(this.slots).filled > this.size.max) this.drop(slot);
+    const steady = [...this.slots].flatMap(({ worker }) => (worker && isSteady(worker) ? [worker] : []));
+    steady.sort((a, b) => a.inHand - b.inHand || b.id - a.id);
+    for (const worker of steady) if (this.excess > 0 && isSteady(worker)) this.retireWithoutReplacement(worker);
+  }
+
+  /** Number of slots whose worker is ready and is to stay, or is being replaced. */
+  private get serving(): number {
+    let count = 0;
+    for (const { worker, replacement } of this.slots) if (replacement || worker?.phase === 'ready') count++;
+    return count;
+  }
+
+  private get excess(): number {
+    return this.serving - this.size.max;
   }
 
   private get surplus(): number {
@@ -216,13 +288,13 @@ export class SlotManager {
   private refillLostSlot(slot: WorkerSlot, wasRetired: boolean): boolean {
     cancelSlotTimers(slot);
     if (this.closed || this.promote(slot)) return true;
-    const next = replacement(slot.failures);
     if (wasRetired) {
       this.slots.delete(slot);
-    } else if (next.kind === 'start') {
-      slot.pendingStart = this.config.timer(() => this.refill(slot), next.afterMs);
+    } else if (slot.failures < MAX_FAILURES) {
+      slot.pendingStart = this.config.timer(() => this.refill(slot), restartDelay(slot.failures));
     } else {
-      slot.givenUp = true;
+      slot.isDown = true;
+      this.scheduleProbe();
       return false;
     }
     return true;
@@ -263,9 +335,58 @@ export class SlotManager {
   private refill(slot: WorkerSlot): void {
     slot.pendingStart = undefined;
     // The other slots may have enough workers by now.
-    if (countSlots(this.slots).filled < this.target) return this.actions.open(slot, 'worker');
+    if (!this.closed && countSlots(this.slots).filled < this.target) this.actions.open(slot, 'worker');
+    else this.drop(slot);
+  }
+
+  /** Removes a slot that has no worker. */
+  private drop(slot: WorkerSlot): void {
     this.slots.delete(slot);
     this.cancelStart(slot);
+  }
+
+  private scheduleProbe(): void {
+    const { down, config } = this;
+    if (this.nextProbe || down.some(({ worker }) => worker)) return;
+    this.armProbe(config.now() + restartDelay((down[0] as WorkerSlot).failures, config.jitter()));
+  }
+
+  private armProbe(at: number): void {
+    const { timer, backoff, now } = this.config;
+    this.cancelProbe();
+    const start = this.keepsProcessAlive ? timer : backoff;
+    this.nextProbe = { at, cancel: start(() => this.probe(), Math.max(0, at - now())) };
+  }
+
+  private cancelProbe(): void {
+    this.nextProbe?.cancel();
+    this.nextProbe = undefined;
+  }
+
+  private probe(): void {
+    this.nextProbe = undefined;
+    // The last slot stays even if no task needs it: only a probe can end an outage.
+    for (const slot of this.down.reverse()) if (this.slots.size > 1 && this.surplus > 0) this.drop(slot);
+    const [slot] = this.down;
+    if (slot) this.actions.open(slot, 'worker');
+  }
+
+  /** Fills the slots that are down. They keep their counts, so one more failure takes each down again. */
+  private revive(): void {
+    for (const slot of this.down) {
+      slot.isDown = false;
+      if (!slot.worker) this.refill(slot);
+    }
+    this.adjust();
+  }
+
+  /** A worker that holds tasks proves itself by an answer instead: it may be one that never begins them. */
+  private expireFailures(worker: SupervisedWorker): void {
+    const { slot } = worker;
+    slot.pendingExpiry?.();
+    slot.pendingExpiry = this.config.backoff(() => {
+      if (worker.inHand === 0) slot.failures = 0;
+    }, STABLE_MS);
   }
 
   private cancelStart(slot: WorkerSlot): void {

@@ -5,8 +5,8 @@ import type { StartTimer } from './timers.js';
 import { clearServiceTimers, memberState, type SupervisedWorker } from './worker-slot.js';
 
 export interface WorkerLifecycleConfig {
-  /** If undefined, workers are not stopped for being idle. */
-  readonly idleTimeout: number | undefined;
+  /** Returns `Infinity` while workers are not stopped for being idle. */
+  idleTimeout(): number;
   readonly ageLimit: number | undefined;
   readonly stopTimeout: number;
   /** Timers that do not keep the process alive. */
@@ -42,10 +42,13 @@ export class WorkerLifecycle {
     const { ageLimit, background } = this.config;
     worker.phase = 'ready';
     if (ageLimit === undefined) return;
-    worker.ageTimer = background(() => {
-      worker.aged = true;
-      this.events.aged(worker);
-    }, ageLimit);
+    worker.ageTimer = background(
+      () => {
+        worker.aged = true;
+        this.events.aged(worker);
+      },
+      Math.min(ageLimit, Math.ceil(ageLimit * worker.share)),
+    );
   }
 
   /** Reports the state of a worker if it has changed. */
@@ -89,12 +92,14 @@ export class WorkerLifecycle {
     this.events.state(worker.id, 'lost');
   }
 
-  private watchIdle(worker: SupervisedWorker): void {
-    const { idleTimeout, background } = this.config;
+  /** Counts the idle time of a worker from now. */
+  watchIdle(worker: SupervisedWorker): void {
+    const { background } = this.config;
+    const idleTimeout = this.config.idleTimeout();
     worker.idleTimer?.();
     worker.idleTimer = undefined;
     worker.idledOut = false;
-    if (worker.phase !== 'ready' || worker.state !== 'idle' || idleTimeout === undefined) return;
+    if (worker.phase !== 'ready' || worker.state !== 'idle' || idleTimeout === Number.POSITIVE_INFINITY) return;
     worker.idleTimer = background(() => {
       worker.idledOut = true;
       this.events.overdue(worker);

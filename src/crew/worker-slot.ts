@@ -29,8 +29,12 @@ export interface WorkerSlot {
   reservedId: WorkerId | undefined;
   /** Set while the next try to replace the worker is scheduled. */
   pendingRecycle: CancelTimer | undefined;
-  /** The slot stays empty. */
-  givenUp: boolean;
+  /** Set while the failures of the slot are about to expire. */
+  pendingExpiry: CancelTimer | undefined;
+  /** It has failed too often, and no worker has been ready in it since. It is empty, or its worker is a probe. */
+  isDown: boolean;
+  /** When its present row of failures first took it down. */
+  downSince: number;
 }
 
 /** One worker and what the crew knows about it. */
@@ -66,14 +70,17 @@ export const emptySlot = (): WorkerSlot => ({
   pendingStart: undefined,
   reservedId: undefined,
   pendingRecycle: undefined,
-  givenUp: false,
+  pendingExpiry: undefined,
+  isDown: false,
+  downSince: 0,
 });
 
-export function newSupervisedWorker(id: WorkerId, slot: WorkerSlot, link: Link): SupervisedWorker {
+export function newSupervisedWorker(id: WorkerId, slot: WorkerSlot, link: Link, share: number): SupervisedWorker {
   return {
     id,
     slot,
     link,
+    share,
     phase: 'starting',
     state: 'starting',
     inHand: 0,
@@ -126,13 +133,14 @@ export function clearServiceTimers(worker: SupervisedWorker): void {
 export function cancelSlotTimers(slot: WorkerSlot): void {
   slot.pendingStart?.();
   slot.pendingRecycle?.();
-  slot.pendingStart = slot.pendingRecycle = undefined;
+  slot.pendingExpiry?.();
+  slot.pendingStart = slot.pendingRecycle = slot.pendingExpiry = undefined;
 }
 
 /** Counts the slots of a crew. A worker and its replacement share one slot. */
 export function countSlots(slots: ReadonlySet<WorkerSlot>): Headcount {
   let filled = 0;
-  for (const { worker, replacement, pendingStart } of slots)
-    if (pendingStart || replacement || (worker && !worker.retired)) filled++;
+  for (const { worker, replacement, pendingStart, isDown } of slots)
+    if (isDown || pendingStart || replacement || (worker && !worker.retired)) filled++;
   return { filled, slots: slots.size };
 }

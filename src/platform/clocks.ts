@@ -8,19 +8,22 @@ export const wallClock: SchedulerLike = {
   schedule: asyncScheduler.schedule.bind(asyncScheduler) as SchedulerLike['schedule'],
 };
 
-/**
- * The clock of inline pools and of the status: `asyncScheduler`, which tests can make virtual. A timer may be cancelled
- * in the frame in which it is due. It cannot reschedule itself.
- */
+/** Starts a timer of `asyncScheduler`, which may be cancelled in the frame in which it is due. */
+export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true): Subscription {
+  const dueAt = asyncScheduler.now() + ms;
+  // A timer that is due fires for nothing: the virtual time of RxJS can break if it is unsubscribed.
+  const own = new Subscription(() => asyncScheduler.now() === dueAt || timer.unsubscribe());
+  const timer = asyncScheduler.schedule(() => own.closed || work(), ms);
+  // RxJS keeps the timer of Node as `id`. That of a browser, or of virtual time, is a number.
+  if (!keepsProcessAlive) (timer as { id?: { unref?(): void } }).id?.unref?.();
+  return own;
+}
+
+/** The clock of inline pools and of the status: `asyncScheduler`, which tests can make virtual. A timer cannot reschedule itself. */
 export const rxjsClock: SchedulerLike = {
   now: () => asyncScheduler.now(),
-  schedule(work: (this: never, state: never) => void, ms = 0, state?: unknown) {
-    const dueAt = asyncScheduler.now() + ms;
-    // A timer that is due fires for nothing: the virtual time of RxJS can break if it is unsubscribed.
-    const own = new Subscription(() => asyncScheduler.now() === dueAt || timer.unsubscribe());
-    const timer = asyncScheduler.schedule(() => own.closed || work.call(undefined as never, state as never), ms);
-    return own;
-  },
+  schedule: (work: (this: never, state: never) => void, ms = 0, state?: unknown) =>
+    rxjsTimer(() => work.call(undefined as never, state as never), ms),
 };
 
 /** The clock for every timeout that is held against a worker or another party. */

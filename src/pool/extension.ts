@@ -1,11 +1,11 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
 export { checkHooks, checkWorker } from '../crew/check-worker.js';
-export type { Crew, CrewEvents } from '../crew/crew.js';
+export type { Crew, CrewEvents, Outage } from '../crew/crew.js';
 export { inlineLinks } from '../crew/link/inline/inline-link.js';
 export { soon } from '../crew/link/inline/simulated-channel.js';
 export type { Loss, OpenLink } from '../crew/link/link.js';
 export { windowLinks } from '../crew/link/window-link.js';
-export { forcedLoss } from '../crew/restart-policy.js';
+export { describeLoss, forcedLoss } from '../crew/restart-policy.js';
 export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
 export { DeadlineTimer } from '../dispatch/deadline-timer.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
@@ -64,4 +64,4 @@ export { type Destination, sourceFor, streamFrom, streamOf } from './streams/fee
 export { streams } from './streams/result-streams.js';
 export type { KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
 export { assemblePool } from './topology.js';
-export { describeLoss, noWorkersError, replacementWarning } from './worker-events.js';
+export { noWorkersError, replacementWarning } from './worker-events.js';

@@ -1,13 +1,13 @@
 import type { SchedulerLike } from 'rxjs';
 import { inlineLinks } from '#inline';
-import { background, captureContext, carriers, lingeringThreads, openLogs, warnOnce } from '#platform';
+import { background, captureContext, carriers, lingeringThreads, openLogs, warn, warnOnce } from '#platform';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { OpenLink } from '../crew/link/link.js';
 import { threadLinks } from '../crew/link/thread/thread-link.js';
 import { windowLinks } from '../crew/link/window-link.js';
 import type { StartTimer } from '../crew/timers.js';
-import { fairClock, rxjsClock, wallClock } from '../platform/clocks.js';
+import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 import { checkWindowLimits } from './options/window-option-rules.js';
 
@@ -65,14 +65,26 @@ const withFairClock =
     return () => waiting.unsubscribe();
   };
 
+const inlineBackoff: StartTimer = (work, ms) => {
+  const waiting = rxjsTimer(work, ms, false);
+  return () => waiting.unsubscribe();
+};
+
 /** Creates the workers of this machine. They are started, even later ones, in the present async context. */
 export function createCrew(
   options: CheckedPoolOptions,
   open: OpenLink,
   clock: SchedulerLike,
   events: CrewEvents,
+  isOneOff = false,
 ): Crew {
   const inContext = captureContext();
-  const timers = clock === wallClock && { background, fair: withFairClock };
-  return new Crew({ ...options, ...timers, clock, open: (id, told) => inContext(() => open(id, told)) }, events);
+  const timers =
+    clock === wallClock
+      ? { background, fair: withFairClock, seed: Math.random() }
+      : clock === rxjsClock && { backoff: inlineBackoff };
+  return new Crew(
+    { ...options, ...timers, clock, isOneOff, warn, open: (id, told) => inContext(() => open(id, told)) },
+    events,
+  );
 }

@@ -18,12 +18,15 @@ import type { PoolAddons } from './addons/pool-addons.js';
 import { CallLimit } from './calls/call-limit.js';
 import { CallsBySolver } from './calls/calls-by-solver.js';
 import { RUN_FEED, RunCalls } from './calls/run-calls.js';
+import { checkLimit } from './options/check-options.js';
 import { solverRefusal } from './options/check-solver-name.js';
+import { type CrewLimits, capacityOf } from './options/window-option-rules.js';
 import type { Ending, FeedHandle, FeedRequest, PoolCore } from './pool-types.js';
 import { ReuseWatch } from './reused-task-warning.js';
 import { StatusMetrics } from './status/status-metrics.js';
 import { countsBySolver, statusOf } from './status/status-totals.js';
 import { Feeds, type FeedsConfig } from './streams/feeds.js';
+import { WaitingForWorkers } from './waiting-for-workers.js';
 import { WorkerEvents, type WorkerEventsPool, type WorkerStages } from './worker-events.js';
 
 /** The stages of one pool, assembled by `createPool`. */
@@ -50,6 +53,8 @@ export interface CoreConfig
   /** Where the workers are, unless they are in this process. */
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;
+  readonly window?: CrewLimits['window'];
+  readonly outageTimeout: number;
   /** Maximum number of `run()` calls that wait. */
   readonly maxQueue: number;
   /** Runs `work` in a turn of its own. */
@@ -74,12 +79,18 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   /** The names of the solvers, once the first worker has told them. */
   private solverNames: readonly string[] | undefined;
   private readonly callLimit: CallLimit;
+  private readonly waiting: WaitingForWorkers;
+  private readonly config: CoreConfig;
   private readonly awaitIdle: (() => void)[] = [];
   private readonly metrics: StatusMetrics;
+  /** Number of tasks that the workers of this machine run at a time. The plan may not have seen its last change yet. */
+  private capacity: number;
   private reportedPhase: Phase | undefined;
   private readonly cloneRules: CloneRules;
 
   constructor(config: CoreConfig, assemble: (events: StageEvents) => PoolStages) {
+    this.config = config;
+    this.capacity = config.capacity;
     this.metrics = new StatusMetrics(config.now, config.concurrency);
     this.cloneRules = { checkClones: config.patience.checkClones, remote: config.remote };
     this.stages = assemble(this);
@@ -137,6 +148,18 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
         queueMicrotask(() => this.logs$.complete());
       },
     });
+    this.waiting = new WaitingForWorkers({
+      ...config,
+      outage: () => this.workers.presentOutage,
+      isReady: () => crew.isReady ?? dispatcher.state.workers.size > 0,
+      refusal: () => this.refusal(),
+      hasQueued: () => this.queued > 0 && !dispatcher.state.paused,
+      failCalls: (reason) => {
+        for (const { feed } of this.calls.all) dispatcher.apply({ type: 'no-workers', feed, reason });
+      },
+      failStreams: (error) => dispatcher.state.paused || this.feeds.cancelWaiting(error),
+      changed: () => this.changed(),
+    });
     crew.start?.();
     this.changed();
   }
@@ -161,6 +184,25 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     return new Promise((resolve) => {
       this.awaitIdle.push(resolve);
       this.reportIdle();
+    });
+  }
+
+  ready(): Promise<void> {
+    return this.waiting.ready();
+  }
+
+  setLimit(option: 'size' | 'rate', given: unknown): void {
+    const { config, stages } = this;
+    const limits = checkLimit(option, given, config.window);
+    const { crew, dispatcher } = stages;
+    if ('rate' in limits) return dispatcher.apply({ type: 'rate-changed', rate: limits.rate });
+    if (!crew.resize) throw new RearguardError('hosts set their own size: start or stop a host instead');
+    const by = capacityOf({ ...config, ...limits }) - this.capacity;
+    this.capacity += by;
+    // Workers that are too many retire first, or the plan would give them more tasks.
+    dispatcher.together(() => {
+      dispatcher.apply({ type: 'resized', by });
+      crew.resize?.(limits.size);
     });
   }
 
@@ -279,6 +321,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   /** Cancels all tasks with the error, and refuses later ones with it. */
   failAll(error: unknown): void {
     this.shutdown.fail(error);
+    this.waiting.update();
   }
 
   /**
@@ -286,7 +329,9 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
    * shutdown.
    */
   changed(): void {
-    this.stages.crew.keepProcessAlive?.(this.feeds.size > 0 || this.calls.pending > 0 || this.shutdown.hasBegun);
+    const { feeds, calls, shutdown, waiting } = this;
+    waiting.update();
+    this.stages.crew.keepProcessAlive?.(feeds.size > 0 || calls.pending > 0 || shutdown.hasBegun || waiting.isAwaited);
     this.reportPhase();
     this.shutdown.update();
     this.callLimit.update(!takesTasks(this.phase));

@@ -77,6 +77,8 @@ export interface PoolCrew
       Pick<
         Crew,
         | 'start'
+        | 'isReady'
+        | 'resize'
         | 'stopReplacing'
         | 'running'
         | 'setWantedWorkers'
@@ -139,6 +141,10 @@ export interface PoolCore {
   readonly size: number;
   /** Resolves when no stream is open, no call is unsettled and no worker holds a task. */
   idle(): Promise<void>;
+  /** See `Pool.ready`. */
+  ready(): Promise<void>;
+  /** See `Pool.resize` and `Pool.setRate`. */
+  setLimit(option: 'size' | 'rate', given: unknown): void;
   /** Resolves when `call` would accept a task. */
   room(): Promise<void>;
   /** Sends a message to every worker, including those that start later. */

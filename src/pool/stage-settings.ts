@@ -15,6 +15,8 @@ export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike
   const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
   return {
     concurrency,
+    window: options.window,
+    outageTimeout: options.outageTimeout,
     capacity,
     queueBytes,
     maxUnsettled: queueCapacity + capacity,

@@ -55,6 +55,10 @@ export function assemblePool(
   });
 }
 
-/** Creates a pool on this machine and starts its workers. */
-export const createPool = (options: CheckedPoolOptions, open: OpenLink, clock: SchedulerLike = wallClock): PoolCore =>
-  assemblePool(options, clock, ({ workers }) => createCrew(options, open, clock, workers), open);
+/** Creates a pool on this machine and starts its workers. `isOneOff`: it serves one run. */
+export const createPool = (
+  options: CheckedPoolOptions,
+  open: OpenLink,
+  clock: SchedulerLike = wallClock,
+  isOneOff = false,
+): PoolCore => assemblePool(options, clock, ({ workers }) => createCrew(options, open, clock, workers, isOneOff), open);

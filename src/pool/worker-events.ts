@@ -1,13 +1,13 @@
 import type { MemberState } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
 import type { WorkerId } from '../base/contract/task.js';
-import { describeThrown } from '../base/errors/describe-thrown.js';
 import { SpawnError } from '../base/errors/error-classes.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { UpFrame } from '../base/wire/worker-frames.js';
-import type { CrewEvents } from '../crew/crew.js';
+import type { CrewEvents, Outage } from '../crew/crew.js';
 import type { Loss } from '../crew/link/link.js';
+import { describeLoss } from '../crew/restart-policy.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
@@ -38,6 +38,7 @@ export interface WorkerEventsPool {
 export class WorkerEvents implements CrewEvents {
   lostWorkers = 0;
   failedReplacements = 0;
+  presentOutage: Outage | undefined;
   private readonly pool: WorkerEventsPool;
 
   constructor(pool: WorkerEventsPool) {
@@ -105,6 +106,11 @@ export class WorkerEvents implements CrewEvents {
     dispatcher.apply({ type: 'worker-gone', worker: id });
   }
 
+  outage(outage: Outage | undefined): void {
+    this.presentOutage = outage;
+    this.pool.changed();
+  }
+
   noWorkersLeft(loss: Loss): void {
     this.pool.failAll(noWorkersError(loss));
   }
@@ -112,9 +118,6 @@ export class WorkerEvents implements CrewEvents {
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
   new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause });
-
-export const describeLoss = ({ reason, cause }: Loss): string =>
-  cause === undefined ? reason : `${reason} (${describeThrown(cause)})`;
 
 /** Builds the warning about a worker that was lost before it could replace another. */
 export function replacementWarning(id: WorkerId, of: WorkerId | undefined, loss: Loss): string {

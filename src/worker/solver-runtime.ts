@@ -49,7 +49,8 @@ export class SolverRuntime {
         if (this.isOver) return;
         this.phase = 'working';
         const { offer } = this.module;
-        this.env.post({ type: 'ready', ...(offer && { offer }) });
+        const memory = this.welcome.reportsMemory && this.env.memory();
+        this.env.post({ type: 'ready', ...(offer && { offer }), ...(memory && { memory }) });
         this.hookPending = false;
         this.handleHeld();
       },

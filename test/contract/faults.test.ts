@@ -119,7 +119,7 @@ describeBoth((hire) => {
     ['is missing', { worker: fixture('missing.worker.mjs') }, /missing\.worker/],
     ['has a syntax error', { worker: fixture('syntax-error.worker.mjs') }, /SyntaxError/],
     ['throws at its start', { worker: fixture('throws-at-start.worker.mjs') }, /Error: /],
-    ['never gets ready', { env: { KIND: 'never-ready' }, startTimeout: 20 }, /20 ms/],
+    ['never gets ready', { worker: fixture('exposes-nothing.worker.mjs'), startTimeout: 20 }, /20 ms/],
   ])('says why if the worker file %s', async (_, options, why) => {
     const crew = hire(options);
     const error = await crew.failure(crew.mission(jobs(1)));

@@ -85,7 +85,7 @@ it('costs the worker, and no task, when a hook fails; the replacement hears it a
   expect(await closed(pool)).toMatchObject({ done: 3, failed: 0, retried: 0, lostWorkers: 1 });
 });
 
-it('ends a pool that it fails in everywhere, with the cause', async () => {
+it('rejects calls if it fails everywhere, with the cause', async () => {
   const pool = open({ size: 1 });
   expect(await pool.run({ do: 'heard' })).toEqual([]);
   pool.broadcast({ fails: sharedCells(1), times: 1_000 });
@@ -96,7 +96,7 @@ it('ends a pool that it fails in everywhere, with the cause', async () => {
     cause: { message: 'not to be heard' },
   });
   await pool.close();
-  expect(await expectEnd(pool)).toMatchObject({ phase: 'failed', cancelled: 1 });
+  expect(await expectEnd(pool)).toMatchObject({ phase: 'stopped', cancelled: 1 });
 });
 
 it('does not keep a pool from closing', async () => {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Gate, gate, sharedCells } from '../support/gate.js';
-import { closed, expectEnd, open, until } from '../support/mission.js';
+import { closed, echoes, expectEnd, mission, open, until } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -46,9 +46,8 @@ it('exit handlers run when a worker leaves because it is idle', async () => {
 
 it('exit handlers run when setup or a hook for broadcasts fails', async () => {
   const onExit = gate();
-  const failing = open({ size: 1, setupData: { onExit: onExit.cells, holdsThread: true, failSetup: true } });
-  await expect(failing.run({ do: 'echo', value: 1 })).rejects.toBeInstanceOf(SpawnError);
-  await failing.close();
+  const setupData = { onExit: onExit.cells, holdsThread: true, failSetup: true };
+  expect((await mission(echoes(1), { size: 1, setupData })).failure?.error).toBeInstanceOf(SpawnError);
   expect(exits(onExit)).toBe(3);
 
   const fails = sharedCells(1);
@@ -62,14 +61,12 @@ it('exit handlers run when setup or a hook for broadcasts fails', async () => {
 
 it('exit handlers run when a worker is given up that was not ready in time', async () => {
   const onExit = gate();
-  const pool = open({
+  const { failure } = await mission(echoes(1), {
     size: 1,
     startTimeout: 2_000,
     setupData: { onExit: onExit.cells, holdsThread: true, hangSetup: true },
   });
-  const error = await pool.run({ do: 'echo', value: 1 }).catch((reason: unknown) => reason);
-  expect(error).toBeInstanceOf(SpawnError);
-  expect((error as Error).message).toContain('was not ready within 2000 ms (startTimeout): its setup has not ended');
-  await pool.close();
+  expect(failure?.error).toBeInstanceOf(SpawnError);
+  expect(String(failure?.error)).toContain('was not ready within 2000 ms (startTimeout): its setup has not ended');
   expect(exits(onExit)).toBe(3);
 });

@@ -12,7 +12,7 @@ import { checkSerializer } from './protocol/check-serializer.js';
  * Any number of processes may have one open on the same hosts, which share their workers equally between them.
  *
  * No task is stored on the server. Tasks survive the loss of a host and a restart of the server. If this process dies, the hosts abort its tasks after `ackWait`.
- * Tasks wait while there is no host. The connection keeps the process alive until the pool is closed.
+ * Tasks wait while there is no host, or none can start a worker. `resize` throws: each host has its own size. The connection keeps the process alive until the pool is closed.
  *
  * @typeParam T - task; anything that can be cloned, except shared memory.
  * @typeParam R - result.

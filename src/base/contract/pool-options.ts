@@ -29,7 +29,8 @@ export interface ResourceLimits {
 
 /**
  * When a worker is replaced by a new one: as soon as it reaches one of the limits `afterTasks`, `afterMs`,
- * `aboveHeapMb` and `aboveRssMb`.
+ * `aboveHeapMb` and `aboveRssMb`. If `size` allows several workers, each is replaced up to a fifth before its limits, so
+ * that they do not all start anew at the same moment. A limit of memory that a fresh worker exceeds causes a warning.
  *
  * The replacement starts first. Once it is ready, the old worker gets no new tasks, finishes the tasks that it has,
  * runs `teardown` and stops. The replacement gets its first task when the old worker has a free place. With
@@ -147,7 +148,7 @@ export interface PoolOptions<T = unknown> {
    *
    * A task with several results keeps its worker while it waits for its consumer, such as a paused download. If other
    * tasks find no worker then, a spare one is started for each worker that is held, as in Java's `ForkJoinPool`. It runs
-   * `setup` like any other, and leaves within twice `idleTimeout` after the wait. If all workers are held and no more may
+   * `setup` like any other, and leaves within twice `idleTimeout` after the wait (20 s if that is `Infinity`). If all workers are held and no more may
    * be started, a process warning names the streams that hold them. Default 16.
    */
   readonly spareWorkers?: number | undefined;
@@ -240,8 +241,23 @@ export interface PoolOptions<T = unknown> {
    * terminates it without waiting. Only for threads in Node. Default 30,000.
    */
   readonly lingerTimeout?: number | undefined;
-  /** Milliseconds that a worker above `size.min` may be idle, above 0. After that it stops. Default 10,000. */
+  /** Milliseconds that a worker above `size.min` may be idle, above 0, or `Infinity`. After that it stops. Default 10,000. */
   readonly idleTimeout?: number | undefined;
+  /**
+   * Milliseconds that an outage may last before it ends the streams whose tasks wait, and `pool.ready`, with a
+   * `SpawnError`: above 0, or `Infinity`. It is checked four times a second. Default 5,000.
+   *
+   * A worker that fails by itself, in `setup` or while it is idle, is replaced. After three failures in a row, the pool
+   * warns and tries one worker at a time, after waits that double from 0.1 s to 5 s, less a jitter of up to half. When
+   * one is ready, the others start too. Failures expire with an answer, or after an idle second.
+   *
+   * An outage is a time in which this has happened to all workers. `run()` calls then reject within a quarter of a
+   * second, with a `SpawnError` that has the cause. The pool stays open and heals by itself.
+   *
+   * Only before any worker has been ready does a pool give up for good: if the worker file cannot be loaded, and in
+   * `workerPool` also if `setup` fails.
+   */
+  readonly outageTimeout?: number | undefined;
   /**
    * Milliseconds that a solver may take to give up a task whose `timeout` has passed, from 0. After that its worker is
    * terminated and replaced. Default 1,000.

@@ -140,7 +140,7 @@ export type SolverStatus = Pick<
   | 'ranMs'
 >;
 
-/** Phase of a host: `connecting` (also until its first worker is ready), then `waiting` (for a controller) and `serving` in turns, then `leaving` (takes nothing new), and `stopped` or `failed`. */
+/** Phase of a host: `connecting` (also until its first worker is ready, and while none can be started), then `waiting` (for a controller) and `serving` in turns, then `leaving` (takes nothing new), and `stopped` or `failed`. */
 export type HostPhase = 'connecting' | 'waiting' | 'serving' | 'leaving' | 'stopped' | 'failed';
 
 /** State and counters of a host at one moment. */

@@ -80,7 +80,7 @@ export type Solve<T, R> = (task: T, context: TaskContext<T>) => Solved<R>;
 export interface SolverHooks {
   /**
    * Called once before the first task, with a copy of the pool's `setupData`. May be async. If it fails or takes longer
-   * than `startTimeout`, another worker is tried. If no worker is left, the pool fails with a `SpawnError`.
+   * than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.outageTimeout`.
    */
   setup?(data: unknown): unknown;
   /**

@@ -116,7 +116,8 @@ export type WindowAnswer = unknown[] | Pick<OutcomesFrame, 'values' | 'failed'>;
 /** A frame from a worker to the main thread. */
 export type UpFrame =
   /** `setup` succeeded. The worker is idle and waits for tasks. */
-  | { readonly type: 'ready'; readonly offer?: SolverOffer }
+  /** `memory`: what the fresh worker uses, if `reportsMemory` is set. */
+  | { readonly type: 'ready'; readonly offer?: SolverOffer; readonly memory?: MemoryUse }
   /** `setup` or `onBroadcast` failed. */
   | { readonly type: 'failed'; readonly error: EncodedError }
   /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. With `isPart`, more may follow. */

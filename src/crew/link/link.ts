@@ -18,6 +18,8 @@ export interface Loss {
   readonly cause: unknown;
   /** True if the worker was never ready. */
   readonly atStart: boolean;
+  /** It was lost before its file had loaded, so `setup` is not the reason. */
+  readonly atLoad?: true;
   /** The worker was terminated because of a task that had its outcome already: none of its other tasks is to blame. */
   readonly forced: boolean;
   /** A new worker would fail as well, because the pool was given something that is not a worker. */

@@ -31,7 +31,7 @@ import { reuse } from './shared-pool-hook.js';
  * @param worker - what solves the tasks: a URL, a factory or a solver; see `WorkerInput`.
  * @param options - options of the pool.
  * @returns the pool. It accepts tasks at once, before its workers are ready.
- * @throws OptionError: an option is unknown or invalid. No worker was started. If a worker cannot be started later, the
+ * @throws OptionError: an option is unknown or invalid. No worker was started. While no worker can be started, the
  * calls reject with `SpawnError`.
  * @example
  * {@includeCode ../../../docs/snippets/guides/first-pool.ts}

@@ -5,7 +5,14 @@ import { captureContext } from '#platform';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type { Outcome } from '../../base/contract/outcome.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
-import type { PayloadOptions, Retry, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
+import type {
+  PayloadOptions,
+  PoolOptions,
+  Rate,
+  Retry,
+  SolveOptions,
+  TaskOptions,
+} from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
@@ -140,6 +147,19 @@ export class Pool<T, R> implements AsyncDisposable {
   }
 
   /**
+   * Resolves once the workers are up: `size` of them, or `size.min`, have run `setup`. If some keep failing, the others
+   * are enough. With `min: 0` it waits only during an outage, and in `openNatsPool` it waits for the first host. Each
+   * read asks anew, so it also waits for the end of an outage, and for the workers that `resize` adds.
+   *
+   * It rejects with `SpawnError` if the worker file cannot be loaded, or an outage has lasted `outageTimeout`; with
+   * `PoolClosedError` once the pool is closing; and with the error of a pool that has failed. It keeps the process
+   * alive while it waits. If nobody awaits it, it causes no unhandled rejection.
+   */
+  get ready(): Promise<void> {
+    return this.core.ready();
+  }
+
+  /**
    * Resolves once the pool has nothing to do: every call is settled, no stream is open, and no worker runs a task.
    * Never rejects.
    */
@@ -175,7 +195,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
    * - `WorkerLostError`: `maxAttempts` workers were lost while they ran the task.
-   * - `SpawnError`: no worker could be started.
+   * - `SpawnError`: no worker could be started. A later call may find one: see `PoolOptions.outageTimeout`.
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
    * - `OptionError`: an option is unknown or invalid.
@@ -378,6 +398,32 @@ export class Pool<T, R> implements AsyncDisposable {
   async profile(options?: ProfileOptions): Promise<string> {
     const { ms, worker } = checkAll(options, PROFILE_RULES);
     return this.core.profile(ms, worker);
+  }
+
+  /**
+   * Changes the option `size`. Missing workers start at once. Of those that are too many, the least busy get no new
+   * tasks, finish the ones they have and run `teardown`. No task is lost or repeated. The limits of `queueCapacity` and
+   * `maxQueue` follow. It works while the pool closes, and does nothing once all tasks are done then.
+   *
+   * @param size - a whole number from 1, or a range `{ min, max }`, whichever the pool had before.
+   * @throws OptionError: `size` is invalid. RearguardError: the pool is one of `openNatsPool`, whose hosts have their own sizes.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/resize.ts}
+   */
+  resize(size: NonNullable<PoolOptions['size']>): void {
+    this.core.setLimit('size', size);
+  }
+
+  /**
+   * Changes the option `rate`, for all streams and calls, including the tasks that wait. Attempts that still count
+   * against the old rate count against the new one; without an old rate, the count begins now. `perKey.rate` and the
+   * `shared.rate` of many machines stay as they are, and apply as well.
+   *
+   * @param rate - `{ limit, perMs }`, or `undefined` for no limit.
+   * @throws OptionError: `rate` is invalid, or its limit is below `window.size`.
+   */
+  setRate(rate: Rate | undefined): void {
+    this.core.setLimit('rate', rate);
   }
 
   /**

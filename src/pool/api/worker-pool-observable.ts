@@ -1,12 +1,21 @@
 import type { Observable } from 'rxjs';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
+import type { PoolOptions, Rate } from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
+import { RearguardError } from '../../base/errors/error-classes.js';
 import { DRAIN_CALLED, withCause } from '../../quorum/early-end.js';
 import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
+import type { PoolCore } from '../pool-types.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 import { type CloseOptions, cancelsWaiting } from './close-options.js';
+
+function refuseLimit(option: string): never {
+  throw new RearguardError(
+    `the ${option} of a natsPool cannot change: start or stop hosts, or start the run again with another rate`,
+  );
+}
 
 /**
  * The Observable of results that `workerPool` returns, with the status and the controls of its run.
@@ -31,11 +40,13 @@ export class WorkerPool<R> extends PausableObservable<R> {
   readonly logs$: Observable<LogLine>;
   /** @internal */
   readonly shared: SharedMissionRun;
+  private readonly setLimit: PoolCore['setLimit'];
 
   /** @internal */
-  constructor(shared: SharedMissionRun) {
+  constructor(shared: SharedMissionRun, setLimit: PoolCore['setLimit'] = refuseLimit) {
     super((subscriber) => shared.join(subscriber));
     this.shared = shared;
+    this.setLimit = setLimit;
     this.status$ = shared.state.status$;
     this.quorum$ = shared.state.quorum$;
     this.logs$ = shared.state.logs$;
@@ -44,6 +55,24 @@ export class WorkerPool<R> extends PausableObservable<R> {
   /** @internal */
   observe(observer: Observer): () => void {
     return this.shared.state.observe(observer);
+  }
+
+  /**
+   * Changes the option `size` of the active run and of later ones, like `Pool.resize`.
+   *
+   * @throws OptionError: `size` is invalid. RearguardError: this is a `natsPool`.
+   */
+  resize(size: NonNullable<PoolOptions['size']>): void {
+    this.setLimit('size', size);
+  }
+
+  /**
+   * Changes the option `rate` of the active run and of later ones, like `Pool.setRate`.
+   *
+   * @throws OptionError: `rate` is invalid. RearguardError: this is a `natsPool`.
+   */
+  setRate(rate: Rate | undefined): void {
+    this.setLimit('rate', rate);
   }
 
   /**

@@ -20,7 +20,8 @@ import type {
 import { abortedBy } from '../../base/interop/abort-listeners.js';
 import { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
 import { clockOf, openLinks } from '../open-workers.js';
-import { checkWorkerPoolOptions } from '../options/check-options.js';
+import { checkLimit, checkWorkerPoolOptions } from '../options/check-options.js';
+import type { PoolCore } from '../pool-types.js';
 import { streamOf } from '../streams/feed-request.js';
 import { createPool } from '../topology.js';
 import { WorkerPool } from './worker-pool-observable.js';
@@ -157,7 +158,7 @@ export function workerPool<
   ...only: OnlyWithSolvers<S>
 ): WorkerPool<NoInfer<P>>;
 export function workerPool<T, R, P>(given: unknown): WorkerPool<NoInfer<P>> {
-  const options = checkWorkerPoolOptions<T, R>(
+  let options = checkWorkerPoolOptions<T, R>(
     given as WorkerPoolOptions<T, R>,
     { size: defaultSize() },
     workerProtocols,
@@ -167,11 +168,16 @@ export function workerPool<T, R, P>(given: unknown): WorkerPool<NoInfer<P>> {
   const links = () => openLinks(options.worker, options);
   links();
   const refusal = () => abortedBy(options.signal);
+  let latest: PoolCore | undefined;
   const shared = new SharedMissionRun((consumer, inContext, started, ended) => {
-    const core = createPool(options, links(), clockOf(options.worker));
+    const core = createPool(options, links(), clockOf(options.worker), true);
+    latest = core;
     started(core);
     const handle = core.feed(request({ wanted: 'values', consumer, inContext, isMission: true, ended }));
     return { core, handle };
   }, refusal);
-  return new WorkerPool<P>(shared);
+  return new WorkerPool<P>(shared, (option, given) => {
+    options = { ...options, ...checkLimit(option, given, options.window) };
+    latest?.setLimit(option, given);
+  });
 }

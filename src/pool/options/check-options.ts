@@ -10,7 +10,8 @@ import type { Scheduler } from '../../base/contract/scheduler.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
 import { checkAll, type Rule, type Rules, reading } from '../../platform/option-rules.js';
-import { type CheckedPoolOptions, callRules, poolRules } from './pool-option-rules.js';
+import { type CheckedPoolOptions, callRules, poolRules, sizeRule } from './pool-option-rules.js';
+import { rateRule } from './routing-option-rules.js';
 import {
   type CheckedSolveOptions,
   type CheckedTaskOptions,
@@ -19,7 +20,7 @@ import {
   solveRules,
   taskRules,
 } from './solve-option-rules.js';
-import { fitToWindows } from './window-option-rules.js';
+import { type CrewLimits, checkWindowLimits, fitToWindows } from './window-option-rules.js';
 
 export { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
 export type { CheckedPoolOptions } from './pool-option-rules.js';
@@ -73,6 +74,22 @@ export function checkOutcomesOptions<T, R>(options?: SolveOptions<T, R>): Checke
     throw new OptionError(option, given, `${option} is not an option of outcomes(): ${instead}, or use solve()`);
   }
   return checked;
+}
+
+/**
+ * Checks a new value for an option of a pool that runs.
+ *
+ * @throws OptionError: it is invalid, or would never let a window run
+ */
+export function checkLimit(
+  option: 'size' | 'rate',
+  given: unknown,
+  window: CrewLimits['window'],
+): Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 'rate'> {
+  if (option === 'size') return { size: sizeRule(given, option) };
+  const rate = rateRule(given, option);
+  if (window) checkWindowLimits({ rate }, window.size);
+  return { rate };
 }
 
 const OF_RESULTS = [

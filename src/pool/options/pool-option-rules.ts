@@ -6,8 +6,10 @@ import {
   byteCount,
   type Checked,
   flag,
+  isDuration,
   isRecord,
   isWhole,
+  LONGEST_MS,
   megabytes,
   milliseconds,
   need,
@@ -24,7 +26,7 @@ import type { CheckedNodeOptions } from './node-option-rules.js';
 import { type RoutingOptions, rateRule, routingRules } from './routing-option-rules.js';
 import { type CheckedWindow, windowRule } from './window-option-rules.js';
 
-type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'grace';
+type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'outageTimeout' | 'grace';
 
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
@@ -42,13 +44,18 @@ export type CheckedPoolOptions = Checked<
 
 const range = nested({ min: whole(0), max: whole(1) });
 
-const size: Rule<CheckedPoolOptions['size']> = (given, option) => {
+export const sizeRule: Rule<CheckedPoolOptions['size']> = (given, option) => {
   if (isWhole(given, 1)) return { min: given, max: given };
   if (!isRecord(given)) throw refusal(option, given, 'a whole number from 1, or { min, max }');
   const { min, max } = range(given, option);
   if (max < min) throw refusal(`${option}.max`, max, `at least ${option}.min, ${min}`);
   return { min, max };
 };
+
+const timeOrNever: Rule<number> = need(
+  `a number of milliseconds above 0, up to ${LONGEST_MS}, or Infinity`,
+  (given) => given === Number.POSITIVE_INFINITY || (isDuration(given) && given > 0),
+);
 
 const NEVER: CheckedPoolOptions['recycle'] = {
   afterTasks: undefined,
@@ -60,7 +67,7 @@ const NEVER: CheckedPoolOptions['recycle'] = {
 
 /** The rules for the options of a pool. `defaults.size` is the default number of workers. */
 export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions> => ({
-  size: or(size, { min: defaults.size, max: defaults.size }),
+  size: or(sizeRule, { min: defaults.size, max: defaults.size }),
   spareWorkers: or(whole(0), 16),
   concurrency: or(whole(1), 1),
   queueCapacity: or(whole(1), 1024),
@@ -79,7 +86,8 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   ),
   startTimeout: or(milliseconds, DEFAULT_PATIENCE.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_PATIENCE.stopTimeout),
-  idleTimeout: or(milliseconds, 10_000),
+  idleTimeout: or(timeOrNever, 10_000),
+  outageTimeout: or(timeOrNever, 5_000),
   grace: or(nonNegativeMs, 1_000),
   recycle: or(
     nested<CheckedPoolOptions['recycle']>({

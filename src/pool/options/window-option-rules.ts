@@ -76,8 +76,8 @@ export function fitToWindows<O extends { readonly resultCapacity: number }>(
   checked: O,
   given: StreamOptions = {},
 ): O {
-  // A pool without workers of its own learns only later how many tasks it runs at a time.
-  const isOpenEnded = pool.size.max === 0 && given.resultCapacity === undefined;
+  // A pool without workers of its own learns only later how many tasks it runs at a time, and any may be resized.
+  const isOpenEnded = (pool.size.max === 0 || pool.window) && given.resultCapacity === undefined;
   const options = isOpenEnded ? { ...checked, growsWithSlots: true } : checked;
   if (!pool.window) return options;
   const {

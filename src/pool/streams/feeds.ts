@@ -68,6 +68,12 @@ export class Feeds {
     for (const feed of [...this.open.values()]) feed.cancel(reason);
   }
 
+  /** Cancels the streams whose tasks wait for a worker. */
+  cancelWaiting(reason: unknown): void {
+    const { feeds } = this.config.dispatcher.state;
+    for (const feed of [...this.open.values()]) if (feeds.get(feed.id)?.queue.size) feed.cancel(reason);
+  }
+
   /** Cancels the streams that the pool would refuse now. */
   cancelRefused(): void {
     for (const feed of [...this.open.values()]) {

@@ -92,6 +92,8 @@ export const arbitraryWorld: fc.Arbitrary<WorldScript> = fc
         freq: 2,
       }),
       moments: fc.integer({ min: 0, max: 9 }),
+      newRates: fc.integer({ min: 0, max: 1 }),
+      outages: fc.constantFrom(0, 0, 0, 1),
       pauses: fc.integer({ min: 0, max: 2 }),
       losses: fc.integer({ min: 0, max: 2 }),
       running: fc.constantFrom('known' as const, 'unknown' as const),

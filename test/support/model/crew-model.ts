@@ -1,6 +1,6 @@
 import type { Member, MemberState } from '../../../src/base/contract/quorum.js';
 import { type CrewSize, growth, surplus, targetSize } from '../../../src/crew/crew-size.js';
-import { replacement } from '../../../src/crew/restart-policy.js';
+import { MAX_FAILURES } from '../../../src/crew/restart-policy.js';
 import { must } from './broken.js';
 import {
   boot,
@@ -347,8 +347,7 @@ export class CrewModel {
     const count = running ? running.length : worker.inHand;
     place.worker = undefined;
     place.failures = !forced && (atStart || count === 0) ? place.failures + 1 : 0;
-    const { kind } = replacement(place.failures);
-    must(kind === 'start', 'a world loses no more workers than it can replace', () => place);
+    must(place.failures < MAX_FAILURES, 'a world loses no more workers than it can replace', () => place);
     if (this.closed || promote(place)) return;
     if (worker.retired || this.filled >= this.target) this.slots = this.slots.filter((each) => each !== place);
     else place.waiting = true;

@@ -252,7 +252,8 @@ function checkLiveness(state: PlanState): void {
     if (feed.isCoalescing) return waitsInVain(state, feed);
     return nextReadyTask(feed, Math.max(0, freePlaces(feed))) !== undefined;
   });
-  const isHeldUp = waiting.length > 0 && !state.paused && state.rateLimiter?.count === state.rateLimiter?.limit;
+  const isHeldUp =
+    waiting.length > 0 && !state.paused && (state.rateLimiter?.count ?? 0) >= (state.rateLimiter?.limit ?? 0);
   must(
     !state.rateLimiter ||
       keysOf(state)?.timers.least !== undefined ||

@@ -42,6 +42,8 @@ export type Move =
         | 'answers-come-again'
         | 'gate-shuts'
         | 'gate-opens'
+        | 'rate-changes'
+        | 'outage-lasts'
         | 'pool-pauses'
         | 'pool-resumes'
         | 'pool-closes'
@@ -81,6 +83,8 @@ const KINDS: Record<Kind, true> = {
   'gate-opens': true,
   'replacement-starts': true,
   'answers-come-again': true,
+  'rate-changes': true,
+  'outage-lasts': true,
   'pool-pauses': true,
   'pool-resumes': true,
   'pool-wakes': true,
@@ -155,6 +159,8 @@ export function mishaps(world: World): Move[] {
   if (world.budget.gates > 0 && !world.finished && !shutGateOf(world.plan)) moves.push({ type: 'gate-shuts' });
   if (world.budget.shares > 0)
     for (const task of world.routing.unbegun(tasksOf(world.plan))) moves.push({ type: 'outcome-arrives', task });
+  if (world.budget.newRates > 0 && !world.finished) moves.push({ type: 'rate-changes' });
+  if (world.budget.outages > 0 && world.plan.totals.queued > 0) moves.push({ type: 'outage-lasts' });
   // A mission may still pause after its scheduler has ended.
   const mayPause = !world.plan.paused && !world.finished && (world.script.mission || !world.ending);
   if (mayPause && world.budget.pauses > 0) moves.push({ type: 'pool-pauses' });
@@ -294,6 +300,19 @@ export function make(world: World, move: Move): void {
     case 'answers-come-again':
       world.budget.echoes--;
       world.hearAgain();
+      break;
+    case 'rate-changes':
+      // From two at a time to one, from one to no rate, and from none to one.
+      world.budget.newRates--;
+      world.dispatch({
+        type: 'rate-changed',
+        rate:
+          world.plan.rateLimiter?.limit === 1 ? undefined : { limit: 1, perMs: world.plan.rateLimiter?.perMs ?? 10 },
+      });
+      break;
+    case 'outage-lasts':
+      world.budget.outages--;
+      for (const { id } of world.feeds) world.dispatch({ type: 'no-workers', feed: id, reason: 'cancelled' });
       break;
     case 'pool-pauses':
       world.budget.pauses--;

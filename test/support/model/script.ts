@@ -91,6 +91,9 @@ export interface WorldScript {
   /** How fast attempts may be handed out, and how often half of that interval may pass while other moves are due. */
   readonly rate: { readonly limit: number; readonly perMs: number } | undefined;
   readonly moments: number;
+  /** How often the rate may change, and how often an outage may cancel the queued tasks of a feed. */
+  readonly newRates: number;
+  readonly outages: number;
   /** Whether the lease block tells what a lost worker was running. */
   readonly running: 'known' | 'unknown';
   /** Whether everything that a lost worker has sent arrives, as link.ts promises, or its last frames may be lost. */
@@ -153,6 +156,8 @@ export const world = (feeds: readonly FeedScript[], more: Partial<WorldScript> =
   pauses: 0,
   rate: undefined,
   moments: 0,
+  newRates: 0,
+  outages: 0,
   running: 'known',
   lastWords: 'arrive',
   echoes: 0,

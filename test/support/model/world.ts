@@ -54,6 +54,8 @@ export type Budget = Pick<
   | 'leaves'
   | 'pauses'
   | 'moments'
+  | 'newRates'
+  | 'outages'
   | 'relabels'
   | 'gates'
   | 'shares'
@@ -96,6 +98,8 @@ export class World implements CrewModelEvents {
       leaves,
       pauses,
       moments,
+      newRates,
+      outages,
       relabels,
       gates,
       shares,
@@ -113,7 +117,21 @@ export class World implements CrewModelEvents {
     this.feeds = from ? from.feeds.map((feed) => ({ ...feed })) : script.feeds.map((feed, i) => feedModel(i + 1, feed));
     this.budget = from
       ? { ...from.budget }
-      : { losses, echoes, timeouts, forced, recycles, leaves, pauses, moments, relabels, gates, shares };
+      : {
+          losses,
+          echoes,
+          timeouts,
+          forced,
+          recycles,
+          leaves,
+          pauses,
+          moments,
+          newRates,
+          outages,
+          relabels,
+          gates,
+          shares,
+        };
     this.crew = new CrewModel({ min: atFirst, max: workers }, running === 'known', this, from?.crew);
     if (from) this.copyRest(from);
     else this.start();

@@ -281,6 +281,9 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     world([feed([deaf, b], limited)], { workers: 2, atFirst: 1, leaves: 1, recycles: 1 }),
     32_000,
   ],
+  ['a rate is set and removed', world([feed([task('a'), b, c])], { newRates: 2, batch: 2 }), 100],
+  ['a rate is lowered', world([feed([task('a'), b, c])], { rate: { limit: 2, perMs: 10 }, newRates: 1 }), 100],
+  ['an outage cancels the tasks that wait', world([feed([parent, b])], { outages: 1, losses: 1, mission: false }), 100],
   ['the pool is paused and resumed', world([feed([parent, b, c])], { pauses: 2, batch: 2 }), 9700],
   [
     'the pool is paused, a worker is lost, a task is cancelled and the pool is closed',

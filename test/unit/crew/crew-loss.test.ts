@@ -15,7 +15,7 @@ describe('a worker that is lost', () => {
     expect(crewing.link(2).id).toBe(2);
   });
 
-  it('is replaced after a wait when it was the second in a row, and its place is given up after the third', () => {
+  it('is replaced after a wait when it was the second in a row, and by a probe that is no member until it starts after the third', () => {
     const crewing = new Crewing({ size: { min: 2, max: 2 } });
     crewing.link(2).ready();
     crewing.link(1).dies(atStart);
@@ -26,13 +26,15 @@ describe('a worker that is lost', () => {
     crewing.pass(1);
     crewing.said();
     crewing.link(4).dies(atStart);
-    expect(crewing.said()).toEqual(['lost 4', '4 is lost', 'left 4']);
-    crewing.pass(60_000);
-    expect(crewing.links).toHaveLength(4);
+    expect(crewing.said()).toEqual(['lost 4', '4 is lost', 'left 4, struck off']);
+    crewing.pass(99);
+    expect(crewing.said()).toEqual([]);
+    crewing.pass(1);
+    expect(crewing.said()).toEqual(['joined 5']);
   });
 
-  it('leaves a crew deserted, once, when the last place is given up', () => {
-    const crewing = new Crewing();
+  it('leaves a crew for one run deserted, once, if no worker was ever ready', () => {
+    const crewing = new Crewing({ isOneOff: true });
     for (const id of [1, 2, 3]) {
       crewing.link(id).dies({ ...atStart, reason: `failed ${id} times` });
       crewing.pass(100);
@@ -88,9 +90,20 @@ describe('a worker that is lost', () => {
       crewing.link(id).ready();
       crewing.link(id).cells = undefined;
       crewing.link(id).dies();
-      crewing.pass(100);
+      crewing.pass(50);
     }
-    expect(crewing.log).toContain('deserted: exited with code 3');
+    expect(crewing.links).toHaveLength(3);
+  });
+
+  it('counts anew after an idle second', () => {
+    const crewing = new Crewing();
+    for (let id = 1; id <= 6; id++) {
+      crewing.link(id).ready();
+      crewing.pass(1_000);
+      crewing.link(id).dies();
+      crewing.pass(0);
+    }
+    expect(crewing.links).toHaveLength(7);
   });
 });
 

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { recycleRetryDelay, shouldRecycle } from '../../../src/crew/recycle-policy.js';
 import { Crewing } from './fake-link.js';
 
-const fresh = { answered: 0, inHand: 0, aged: false, memory: undefined };
+const fresh = { share: 1, answered: 0, inHand: 0, aged: false, memory: undefined };
 
 describe('when a worker has served long enough', () => {
   it('is never, if nothing is said', () => {
-    expect(shouldRecycle({}, { answered: 1e9, inHand: 0, aged: false, memory: { heapMb: 1e9 } })).toBe(false);
+    expect(shouldRecycle({}, { ...fresh, answered: 1e9, memory: { heapMb: 1e9 } })).toBe(false);
   });
 
   it('is after as many answers as afterTasks says', () => {
@@ -224,7 +224,7 @@ describe('a worker that is recycled', () => {
     expect(crewing.links).toHaveLength(2);
   });
 
-  it('is the last hope while it has something in hand, and the crew is deserted when it has gone', () => {
+  it('does not hide an outage while it finishes its tasks, as it takes no new ones', () => {
     const crewing = new Crewing({ recycle, concurrency: 3 }).allReady();
     crewing.give(1, 4);
     crewing.link(1).answers(2, tooMuch);
@@ -233,25 +233,11 @@ describe('a worker that is recycled', () => {
       crewing.link(id).dies({ atStart: true });
       crewing.pass(100);
     }
-    expect(crewing.log.filter((line) => line.startsWith('deserted'))).toEqual([]);
-    crewing.link(1).answers(2);
-    crewing.link(1).stops();
-    expect(crewing.log.filter((line) => line.startsWith('deserted'))).toEqual(['deserted: exited with code 3']);
-  });
-
-  it('is the last hope until it dies: then others are started, if there is a place for them', () => {
-    const crewing = new Crewing({ size: { min: 1, max: 2 }, recycle, concurrency: 2 }).allReady();
-    crewing.give(1, 2);
-    crewing.link(1).answers(1, tooMuch);
-    crewing.link(2).ready();
-    for (const id of [2, 3, 4]) {
-      crewing.link(id).dies({ atStart: true });
-      crewing.pass(100);
-    }
-    expect(crewing.links).toHaveLength(4);
-    crewing.link(1).dies();
-    expect(crewing.links).toHaveLength(5);
-    expect(crewing.log.filter((line) => line.startsWith('deserted'))).toEqual([]);
+    crewing.link(5).ready();
+    expect(crewing.log.filter((line) => /^(out|back|deserted)/.test(line))).toEqual([
+      'out since 200: exited with code 3',
+      'back',
+    ]);
   });
 
   it('leaves nobody deserted who are leaving anyway', () => {
@@ -302,7 +288,7 @@ describe('a worker that is recycled', () => {
     crewing.crew.setWantedWorkers(1);
     crewing.said();
     crewing.pass(50);
-    expect(crewing.said()).toEqual(['joined 3', 'retiring 2', '2 is stopping']);
+    expect(crewing.said()).toEqual(['retiring 2', '2 is stopping', 'joined 3']);
   });
 
   it('is due at its age without an answer, counted from when it was ready', () => {

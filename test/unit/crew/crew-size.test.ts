@@ -89,7 +89,7 @@ describe('an elastic crew that grows', () => {
     expect(crewing.links).toHaveLength(2);
   });
 
-  it('counts a place that was given up against its most', () => {
+  it('counts a place that is down against its most, and tries only one worker in it', () => {
     const crewing = new Crewing({ size: { min: 1, max: 2 } });
     crewing.link(1).ready();
     crewing.crew.setWantedWorkers(2);
@@ -100,14 +100,14 @@ describe('an elastic crew that grows', () => {
     crewing.crew.setWantedWorkers(1);
     crewing.crew.setWantedWorkers(2);
     crewing.pass(1_000);
-    expect(crewing.links).toHaveLength(4);
+    expect(crewing.links).toHaveLength(5);
   });
 
-  it('is deserted when the last that was wanted could not be started', () => {
+  it('is deserted when the file of the last that was wanted has never loaded', () => {
     const crewing = new Crewing({ size: { min: 0, max: 4 } });
     crewing.crew.setWantedWorkers(1);
     for (const id of [1, 2, 3]) {
-      crewing.link(id).dies({ atStart: true });
+      crewing.link(id).dies({ atStart: true, atLoad: true });
       crewing.pass(100);
     }
     expect(crewing.log.filter((line) => line.startsWith('deserted'))).toHaveLength(1);

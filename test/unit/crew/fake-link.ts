@@ -148,6 +148,7 @@ export class Crewing {
         replacementFailed: (id, of, { reason }) => note(`${id} failed to replace ${of}: ${reason}`),
         retiring: (id) => note(`retiring ${id}`),
         workerExited: (id, replaced) => note(`left ${id}${replaced ? ', struck off' : ''}`),
+        outage: (outage) => note(outage ? `out since ${outage.since}: ${outage.loss.reason}` : 'back'),
         noWorkersLeft: ({ reason }) => note(`deserted: ${reason}`),
       },
     );

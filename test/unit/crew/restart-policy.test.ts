@@ -1,16 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { lossOf } from '../../../src/crew/link/thread/thread-failure.js';
-import { forcedLoss, isOwnFault, replacement } from '../../../src/crew/restart-policy.js';
+import { forcedLoss, isOwnFault, restartDelay } from '../../../src/crew/restart-policy.js';
 
 describe('the replacement of a lost worker', () => {
-  it('comes at once, after 50 ms the second time in a row, and never after the third', () => {
-    expect([0, 1, 2, 3, 4].map(replacement)).toEqual([
-      { kind: 'start', afterMs: 0 },
-      { kind: 'start', afterMs: 0 },
-      { kind: 'start', afterMs: 50 },
-      { kind: 'give-up' },
-      { kind: 'give-up' },
+  it('comes at once, then after waits that double up to 5 s, less a jitter of up to half', () => {
+    expect([0, 1, 2, 3, 4, 9, 5_000].map((failures) => restartDelay(failures))).toEqual([
+      0, 0, 50, 100, 200, 5_000, 5_000,
     ]);
+    expect(restartDelay(9, 1)).toBe(2_500);
   });
 });
 

@@ -56,6 +56,7 @@ const POOL_DEFAULTS = {
   stopTimeout: 5_000,
   lingerTimeout: 30_000,
   idleTimeout: 10_000,
+  outageTimeout: 5_000,
   grace: 1_000,
   recycle: { afterTasks: undefined, afterMs: undefined, aboveHeapMb: undefined, aboveRssMb: undefined, overlap: true },
   resourceLimits: undefined,
@@ -140,7 +141,8 @@ describe('good options', () => {
       startTimeout: 0.5,
       stopTimeout: 2 ** 31 - 1,
       lingerTimeout: 0,
-      idleTimeout: 1,
+      idleTimeout: Number.POSITIVE_INFINITY,
+      outageTimeout: 1,
       grace: 0,
       rate: { limit: 1, perMs: 0.5 },
       recycle: { afterTasks: 1, afterMs: 0.5, aboveHeapMb: 0.5, aboveRssMb: 0.5, overlap: false },
@@ -239,7 +241,7 @@ const DELAY =
   'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, policies, startTimeout, stopTimeout, idleTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
+  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, policies, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, setupData, checkClones';
 const SOLVE_NAMES =
   'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onOutcome, payload';
 
@@ -324,8 +326,8 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     [{ startTimeoutMs: 5 }, 'startTimeoutMs', 'unknown option "startTimeoutMs": did you mean "startTimeout"?'],
     [{ sise: 5 }, 'sise', 'unknown option "sise": did you mean "size"?'],
     [{ mode: 5 }, 'mode', `unknown option "mode": allowed are ${POOL_NAMES}`],
-    [{ idleTimeout: 0 }, 'idleTimeout', `idleTimeout ${MS} 0`],
-    [{ idleTimeout: Number.POSITIVE_INFINITY }, 'idleTimeout', `idleTimeout ${MS} Infinity`],
+    [{ idleTimeout: 0 }, 'idleTimeout', `idleTimeout ${MS.replace(':', ', or Infinity:')} 0`],
+    [{ outageTimeout: -1 }, 'outageTimeout', `outageTimeout ${MS.replace(':', ', or Infinity:')} -1`],
     [{ grace: -1 }, 'grace', `grace ${MS_0} -1`],
     [{ grace: Number.NaN }, 'grace', `grace ${MS_0} NaN`],
     [{ grace: '1s' }, 'grace', `grace ${MS_0} "1s"`],

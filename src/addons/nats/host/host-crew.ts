@@ -19,6 +19,7 @@ import {
   type Loss,
   noWorkersError,
   ObserverHub,
+  type Outage,
   openLinks,
   PoolMembership,
   replacementWarning,
@@ -30,8 +31,10 @@ import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';
 import { TaskRelay } from './task-relay.js';
 
 export interface HostCrewEvents {
-  /** The first worker is ready. */
+  /** The first worker is ready, or the first after an outage. */
   ready(): void;
+  /** An outage has begun. */
+  out(error: SpawnError): void;
   printed(line: LogLine, by: PrintedBy): void;
   changed(): void;
   failed(error: unknown): void;
@@ -47,7 +50,10 @@ export class HostCrew implements CrewEvents {
   readonly membership: PoolMembership = new PoolMembership();
   readonly logs$: Subject<LogLine> = new Subject();
   readonly counts = { done: 0, failed: 0, redelivered: 0, busyMs: 0, lostWorkers: 0 };
+  /** A worker has been ready. */
   isReady = false;
+  /** No worker can be started at present. */
+  isOut = false;
   offer: SolverOffer | undefined;
   private readonly options: CheckedHost;
   private readonly events: HostCrewEvents;
@@ -166,8 +172,20 @@ export class HostCrew implements CrewEvents {
     this.update();
   }
 
+  outage(outage: Outage | undefined): void {
+    // Every new worker gets the same broadcasts, so this would not pass.
+    if (outage?.loss.reason === 'failed in onBroadcast') return this.noWorkersLeft(outage.loss);
+    if (this.isOut === (outage !== undefined)) return;
+    this.isOut = !this.isOut;
+    if (outage) this.events.out(spawnError(outage.loss));
+    else this.events.ready();
+    this.update();
+  }
+
   noWorkersLeft(loss: Loss): void {
-    // Controllers and the command show only the message.
-    this.events.failed(noWorkersError({ ...loss, reason: describeLoss(loss) }));
+    this.events.failed(spawnError(loss));
   }
 }
+
+/** Controllers and the command show only the message, so it has the cause. */
+const spawnError = (loss: Loss): SpawnError => noWorkersError({ ...loss, reason: describeLoss(loss) });

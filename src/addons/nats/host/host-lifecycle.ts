@@ -57,6 +57,7 @@ export class HostLifecycle implements WorkerHost {
     this.crew = new HostCrew(options, {
       printed: (line, by) => this.forward(line, by),
       ready: () => this.announce(),
+      out: (error) => this.standAside(error),
       changed: () => this.update(),
       failed: (error) => this.fail(error),
     });
@@ -84,7 +85,7 @@ export class HostLifecycle implements WorkerHost {
   get phase(): HostPhase {
     if (this.stage === 'gone') return this.failure ? 'failed' : 'stopped';
     if (this.stage !== 'open') return 'leaving';
-    if (!this.broker || !this.crew.isReady) return 'connecting';
+    if (!this.broker || !this.hasWorkers) return 'connecting';
     return this.sessions.size > 0 ? 'serving' : 'waiting';
   }
 
@@ -104,6 +105,10 @@ export class HostLifecycle implements WorkerHost {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  private get hasWorkers(): boolean {
+    return this.crew.isReady && !this.crew.isOut;
   }
 
   private details(): HostDetails {
@@ -137,7 +142,7 @@ export class HostLifecycle implements WorkerHost {
 
   private announce(): void {
     const notice = writeNotice<HostNotice>({ type: 'available', hostId: this.hostId });
-    if (this.crew.isReady) this.broker?.publish(allControllers(this.options.name), notice);
+    if (this.hasWorkers) this.broker?.publish(allControllers(this.options.name), notice);
   }
 
   private received(packet: Packet): void {
@@ -164,7 +169,7 @@ export class HostLifecycle implements WorkerHost {
     }
     this.watchRun();
     if (own) own.silentMs = 0;
-    else if (ofRun || (this.crew.isReady && this.stage === 'open')) this.join(terms, ofRun);
+    else if (ofRun || (this.hasWorkers && this.stage === 'open')) this.join(terms, ofRun);
   }
 
   private join(terms: Terms, predecessor: HostSession | undefined): void {
@@ -191,7 +196,7 @@ export class HostLifecycle implements WorkerHost {
     const session = new HostSession(host, id, terms, predecessor);
     sessions.set(id, session);
     this.shareLimit();
-    if (this.stage !== 'open') session.leave();
+    if (this.stage !== 'open' || crew.isOut) session.leave();
     crew.update();
   }
 
@@ -247,6 +252,12 @@ export class HostLifecycle implements WorkerHost {
     if (!this.failure) this.tellFailure(reason);
     this.failure ??= { error };
     void this.leave(reason);
+  }
+
+  /** Gives its tasks back and leaves its controllers. It joins them again when it has a worker. */
+  private standAside(error: unknown): void {
+    this.tellFailure(`${describeThrown(error)}. It keeps trying`);
+    for (const session of [...this.sessions.values()]) session.leave();
   }
 
   /** Uses notices, because the failure may be that nothing can be stored. */

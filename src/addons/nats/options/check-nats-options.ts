@@ -120,7 +120,7 @@ const runRules = (): Rules<RunOptions> => ({
 });
 
 function hostRules(defaults: { size: number } = { size: 1 }, allowedProtocols: readonly string[] = []) {
-  const { batch, grace, queueBytes, queueCapacity, rate, policies, window, spareWorkers, ...ofWorkers } =
+  const { batch, grace, queueBytes, queueCapacity, rate, policies, window, spareWorkers, outageTimeout, ...ofWorkers } =
     poolRules(defaults);
   return {
     connection,

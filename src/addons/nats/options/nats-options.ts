@@ -76,7 +76,16 @@ export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, Solv
 export interface ServeWorkersOptions<T = unknown, R = unknown>
   extends Omit<
     PoolOptions<T>,
-    'name' | 'batch' | 'grace' | 'queueCapacity' | 'queueBytes' | 'rate' | 'policies' | 'window' | 'spareWorkers'
+    | 'name'
+    | 'batch'
+    | 'grace'
+    | 'queueCapacity'
+    | 'queueBytes'
+    | 'rate'
+    | 'policies'
+    | 'window'
+    | 'spareWorkers'
+    | 'outageTimeout'
   > {
   /** The NATS server. */
   readonly connection: NatsConnect;

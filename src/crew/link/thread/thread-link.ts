@@ -169,6 +169,6 @@ class ThreadLink implements Link {
     this.revokeAll();
     this.lastRunning = running?.map((lease) => ({ tag: tagOf(lease), since: 0 }));
     if (asked && !failure) this.events.exited();
-    else this.events.lost(lossOf(end));
+    else this.events.lost(this.handle.hasPort ? lossOf(end) : { ...lossOf(end), atLoad: true });
   }
 }

@@ -5,9 +5,10 @@ import { recordConsumed } from '../model/result-bytes.js';
 import { newWorkerLedger } from '../model/worker-ledger.js';
 import { onAnswer } from './on-answer.js';
 import { cancelFeed, cancelTasks } from './on-cancel.js';
-import { cancelNotStarted } from './on-cancel-waiting.js';
+import { cancelNotStarted, cancelQueued } from './on-cancel-waiting.js';
 import { addRestored, addTasks, drainFeed, endSource, openFeed, resize } from './on-feed-input.js';
 import { onPartialResults } from './on-partial-results.js';
+import { changeRate } from './on-rate-changed.js';
 import { retryDue } from './on-retry-due.js';
 import { onTasksReturned } from './on-tasks-returned.js';
 import { onTimeout } from './on-timeout.js';
@@ -52,6 +53,10 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
     }
     case 'given-up':
       return cancelNotStarted(state, event.reason, commands);
+    case 'no-workers':
+      return cancelQueued(state, event, commands);
+    case 'rate-changed':
+      return changeRate(state, event.rate, commands);
     case 'paused':
     case 'resumed':
       state.paused = event.type === 'paused';

@@ -1,5 +1,5 @@
-import { markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
-import type { Command } from '../model/events-and-commands.js';
+import { changeFeed, markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
+import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import type { PlanState } from '../model/plan-state.js';
 import { settleCancelled } from './on-cancel.js';
 
@@ -17,6 +17,12 @@ export function cancelNotStarted(state: PlanState, reason: unknown, commands: Co
     worker.pendingRevocations = worker.unanswered;
     commands.push({ type: 'take-back', worker: worker.id, count: worker.pendingRevocations });
   }
+}
+
+/** Cancels the queued tasks of a feed. Those that wait for a delay may find a worker by then, and a pause holds all. */
+export function cancelQueued(state: PlanState, event: PlanEvent & { type: 'no-workers' }, commands: Command[]): void {
+  const feed = changeFeed(state, event.feed);
+  if (feed && feed.queue.size > 0 && !state.paused) settleCancelled(feed, feed.queue.clear(), event.reason, commands);
 }
 
 /** Cancels all tasks of the changed feeds that wait for a worker or for their next attempt. */

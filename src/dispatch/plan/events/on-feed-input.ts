@@ -44,10 +44,10 @@ export function resize(state: PlanState, by: number): void {
 }
 
 function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
-  if (feed.growsWithSlots) feed.resultCapacity = Math.max(feed.resultCapacity, 2 * addedSlots);
   if (feed.maxUnsettled > 0) feed.maxUnsettled += slots;
   if (feed.slots !== undefined) feed.slots += slots;
   if (feed.byteLimit) feed.byteLimit.slots += slots;
+  if (feed.growsWithSlots) feed.resultCapacity = Math.max(feed.resultCapacity, 2 * (feed.slots ?? addedSlots));
 }
 
 /**

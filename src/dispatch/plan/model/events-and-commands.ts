@@ -1,4 +1,5 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { Rate } from '../../../base/contract/pool-options.js';
 import type { Restored } from '../../../base/contract/source.js';
 import type { FeedId, KeyAndPriority, LeaseId, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
@@ -91,6 +92,9 @@ export type PlanEvent =
   | { readonly type: 'outcome-shared'; readonly task: Task; readonly outcome: SharedOutcome }
   /** Finish only tasks that have started. Everything that waits is cancelled, now and later. */
   | { readonly type: 'given-up'; readonly reason: unknown }
+  /** No worker can be started: cancel the tasks in the queue of a feed, which stays open. */
+  | { readonly type: 'no-workers'; readonly feed: FeedId; readonly reason: unknown }
+  | { readonly type: 'rate-changed'; readonly rate: Rate | undefined }
   /** After `paused`, nothing is handed out until `resumed`. */
   | { readonly type: 'paused' | 'resumed' }
   /** The time set by the `wake` command has come. */
@@ -142,7 +146,7 @@ export type PlanEvent =
       /** How long each must still wait for a retry that an earlier controller has planned. */
       readonly waitMs?: readonly number[] | undefined;
     }
-  /** Hosts have come or gone, and with them room for so many tasks. */
+  /** Hosts have come or gone, or the pool has a new size, and with that room for so many tasks. */
   | { readonly type: 'resized'; readonly by: number }
   | { readonly type: 'transit-measured'; readonly ms: number }
   /** Partial results arrived. They do not settle their tasks. */

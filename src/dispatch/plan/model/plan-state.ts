@@ -92,7 +92,7 @@ export interface PlanState extends Lane {
   readonly restingFeeds: Set<Feed>;
   readonly closedFeedCounts: FeedCounters;
   readonly solvers: Map<string, SolverLedger>;
-  /** Slots that hosts have brought. A pool on one machine knows its own from the start. */
+  /** Slots that hosts or `resize` have brought, beyond those that the pool began with. It may be negative. */
   addedSlots: number;
   nextTask: number;
   /** While true, nothing is handed out. */
@@ -100,7 +100,7 @@ export interface PlanState extends Lane {
   /** Set once waiting tasks are to be cancelled, with the reason; undefined before. */
   cancelWaiting: { readonly reason: unknown } | undefined;
   /** Rate limit for handing out tasks; undefined if there is none. */
-  readonly rateLimiter: RateLimiter | undefined;
+  rateLimiter: RateLimiter | undefined;
   /** Time of the current events, in ms of the pool's clock. The caller of `plan` sets it first. */
   now: number;
   /** Time for which `woken` is scheduled; undefined if it is not. */

@@ -50,7 +50,7 @@ export function confirmSent(rateLimiter: RateLimiter, now: number): void {
 
 /** Returns how many more tasks may be handed out now. */
 export const remainingByRate = (rateLimiter: Pick<RateLimiter, 'limit' | 'count'> | undefined): number =>
-  rateLimiter ? rateLimiter.limit - rateLimiter.count : Number.POSITIVE_INFINITY;
+  rateLimiter ? Math.max(0, rateLimiter.limit - rateLimiter.count) : Number.POSITIVE_INFINITY;
 
 /** Returns when the next task may be handed out after the limit was reached. */
 export const nextAllowedAt = ({ recent, perMs }: RateLimiter): number | undefined => recent[0] && recent[0].at + perMs;

@@ -1,0 +1,15 @@
+import { openPool } from 'rearguard';
+
+const worker = new URL('./patient.worker.js', import.meta.url);
+const pool = openPool<typeof import('./patient.worker.js')>(worker, { size: 1 });
+
+pool.resize(3);
+await pool.ready;
+console.log(`${pool.size} workers`);
+
+const calls = [10, 20, 30].map((ms) => pool.run(ms));
+pool.resize(1);
+pool.setRate({ limit: 100, perMs: 1_000 });
+console.log((await Promise.all(calls)).join(', '));
+
+await pool.close();

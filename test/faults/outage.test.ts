@@ -1,0 +1,30 @@
+import { openPool, SpawnError } from 'rearguard';
+import { expect, it } from 'vitest';
+import { warnings } from '../support/fleet/fleet.js';
+import { expectNothingLeftBehind } from '../support/footprint.js';
+import { closed, fixture, open } from '../support/mission.js';
+import { start } from '../support/programs.js';
+
+expectNothingLeftBehind();
+
+it('rejects ready at once, and for good, if the worker file is missing', async () => {
+  const pool = openPool(fixture('no-such.worker.mjs'), { size: 1, outageTimeout: Number.POSITIVE_INFINITY });
+  await expect(pool.ready).rejects.toBeInstanceOf(SpawnError);
+  await expect(pool.ready).rejects.toBeInstanceOf(SpawnError);
+  await pool.close();
+});
+
+it('warns once of a limit below the size of a fresh worker', async () => {
+  const told = warnings();
+  const pool = open({ recycle: { aboveHeapMb: 0.5 } });
+  await pool.ready;
+  expect(told.map(([message]) => message)).toEqual([
+    expect.stringMatching(/aboveHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
+  ]);
+  await closed(pool);
+});
+
+it.each(['threads', 'inline'])('keeps the process alive in an outage only while somebody waits: %s', async (kind) => {
+  const { code, stdout } = await start('node', ['test/fixtures/outage.mjs', kind]).ended;
+  expect({ code, stdout }).toEqual({ code: 0, stdout: 'ready\nno database\n' });
+});

@@ -1,0 +1,204 @@
+import { type OpenPoolOptions, OptionError, openPool, QueueFullError, type TaskContext, workerPool } from 'rearguard';
+import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { pass, settle, sleep } from '../support/fleet/fleet.js';
+import { all, latest } from '../support/mission.js';
+
+const pools: { terminate(): Promise<void> }[] = [];
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0, toFake: ['Date', 'setTimeout', 'setInterval', 'clearInterval'] });
+});
+afterEach(async () => {
+  try {
+    await settle(
+      'the pools have ended',
+      pools.splice(0).map((pool) => pool.terminate()),
+    );
+    await pass(200);
+    expect(vi.getTimerCount(), 'timers left').toBe(0);
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+const numbers = (length: number): number[] => Array.from({ length }, (_, n) => n);
+
+/** Workers whose tasks take `ms`, and what they have done. */
+function crew(ms = 100) {
+  const log = {
+    begun: [] as { n: number; at: number; workerId: number }[],
+    running: 0,
+    setups: [] as number[],
+    teardowns: 0,
+  };
+  const solve = async (n: number, { workerId }: TaskContext<number>): Promise<number> => {
+    log.begun.push({ n, at: Date.now(), workerId });
+    log.running++;
+    await sleep(ms);
+    log.running--;
+    return n;
+  };
+  const setup = (): Promise<void> => {
+    log.setups.push(Date.now());
+    return sleep(10);
+  };
+  return { log, worker: inlineWorker(solve, { setup, teardown: () => void log.teardowns++ }) };
+}
+
+function open(options: OpenPoolOptions, ms?: number) {
+  const { log, worker } = crew(ms);
+  const pool = openPool(worker, options);
+  pools.push(pool);
+  return { log, pool };
+}
+
+describe('resize', () => {
+  it.each([
+    ['plain', {}, {}],
+    ['recycled after each task', { recycle: { afterTasks: 1 } }, {}],
+    ['recycled without overlap', { recycle: { afterTasks: 3, overlap: false } }, {}],
+    ['with keys', {}, { key: (n: number) => n % 16 }],
+    ['with affinity', {}, { affinity: (n: number) => n % 16, patience: 0 }],
+    ['with a short queue', { queueCapacity: 1 }, {}],
+  ])('goes up and down under load, and runs each task once: %s', async (_, options, ofStream) => {
+    const { pool, log } = open({ size: 2, ...options });
+    const results = pool.map(numbers(200), ofStream);
+    for (const size of [6, 1, 4, 3]) {
+      pool.resize(size);
+      await pass(500);
+      const seen: number[] = [];
+      for (let i = 0; i < 20; i++) seen.push(await pass(17).then(() => log.running));
+      expect(Math.max(...seen)).toBe(size);
+    }
+    expect(await settle('the stream', [results])).toMatchObject([{ value: numbers(200) }]);
+    await settle('close', [pool.close()]);
+    expect([log.begun.length, latest(pool.status$).lostWorkers, log.teardowns]).toEqual([200, 0, log.setups.length]);
+  });
+
+  it('takes the last of several sizes, although workers are starting, and ready waits for it', async () => {
+    const { pool } = open({ size: 4 });
+    for (const size of [1, 8, 2]) pool.resize(size);
+    await pass(100);
+    expect(pool.size).toBe(2);
+    pool.resize(5);
+    const states = pool.ready.then(() => latest(pool.status$).workers.map(({ state }) => state));
+    expect(await settle('ready', [states])).toMatchObject([{ value: new Array(5).fill('idle') }]);
+  });
+
+  it('turns a fixed size into a range, and back', async () => {
+    const { pool } = open({ size: 3, idleTimeout: 1_000 });
+    await pass(5_000);
+    pool.resize({ min: 1, max: 4 });
+    await pass(900);
+    expect(pool.size).toBe(3);
+    await pass(200);
+    expect(pool.size).toBe(1);
+    pool.resize(2);
+    await pass(5_000);
+    expect(pool.size).toBe(2);
+  });
+
+  it('moves the limit of maxQueue', async () => {
+    const { pool } = open({ size: 1, maxQueue: 0 });
+    pool.resize(2);
+    const outcomes = await settle(
+      'the calls',
+      numbers(3).map((n) => pool.run(n)),
+    );
+    expect(outcomes).toMatchObject([{ value: 0 }, { value: 1 }, { reason: expect.any(QueueFullError) }]);
+  });
+
+  it('speeds up a pool that closes, and starts nothing after its end', async () => {
+    const { pool, log } = open({ size: 1 });
+    const calls = numbers(8).map((n) => pool.run(n));
+    void pool.close();
+    pool.resize(8);
+    await pass(300);
+    expect(latest(pool.status$)).toMatchObject({ phase: 'stopped', done: calls.length });
+    pool.resize(9);
+    await pass(100);
+    expect(log.setups).toHaveLength(8);
+  });
+
+  it('lets more windows run than the room for results first allowed', async () => {
+    let running = 0;
+    const solve = async (tasks: number[]) => {
+      running++;
+      return sleep(100).then(() => tasks);
+    };
+    const pool = openPool(inlineBatchWorker(solve), { size: 1, window: { size: 600 } });
+    pools.push(pool);
+    pool.solve(numbers(4_800)).subscribe({ error: () => undefined });
+    pool.resize(8);
+    await pass(50);
+    expect(running).toBe(8);
+    expect(() => pool.setRate({ limit: 1, perMs: 1 })).toThrow(/window.size .* rate.limit/);
+  });
+
+  it('holds for the active run of a workerPool, and for later ones', async () => {
+    const { worker, log } = crew();
+    const run$ = workerPool({ scheduler: numbers(9), worker, size: 1 });
+    const first = all(run$);
+    run$.resize(3);
+    await settle('the first run', [first]);
+    run$.setRate({ limit: 8, perMs: 60_000 });
+    await settle('the second run', [all(run$)]);
+    expect(log.setups).toHaveLength(6);
+    expect(log.begun.at(-1)?.at).toBeGreaterThan(60_000);
+  });
+
+  it.each([0, 1.5, undefined, { min: 2, max: 1 }])('refuses %o', (size) => {
+    expect(() => open({ size: 1 }).pool.resize(size as number)).toThrow(OptionError);
+  });
+});
+
+describe('setRate', () => {
+  it('sets a rate, lowers it, raises it and removes it, while tasks wait', async () => {
+    const { pool, log } = open({ size: 2, batch: 20 }, 10);
+    const results = pool.map(numbers(200));
+    const begunIn = async (ms: number, rate: Parameters<typeof pool.setRate>[0]): Promise<number> => {
+      const before = log.begun.length;
+      pool.setRate(rate);
+      await pass(ms);
+      return log.begun.length - before;
+    };
+    await pass(55);
+    expect(await begunIn(500, { limit: 5, perMs: 1_000 })).toBe(5);
+    expect(await begunIn(400, { limit: 2, perMs: 1_000 })).toBe(0);
+    expect(await begunIn(500, { limit: 2, perMs: 1_000 })).toBe(2);
+    expect(await begunIn(100, { limit: 6, perMs: 1_000 })).toBe(4);
+    expect(await begunIn(100, undefined)).toBeGreaterThan(15);
+    expect(await settle('the stream', [results])).toMatchObject([{ value: numbers(200) }]);
+    expect(log.begun).toHaveLength(200);
+  });
+
+  it('refuses a wrong rate', () => {
+    expect(() => open({ size: 1 }).pool.setRate({ limit: 0, perMs: 1 })).toThrow(/rate.limit must be .* got 0/);
+  });
+});
+
+it('with idleTimeout: Infinity, a pool grows and never shrinks', async () => {
+  const { pool } = open({ size: { min: 0, max: 3 }, idleTimeout: Number.POSITIVE_INFINITY });
+  await settle('the stream', [pool.map(numbers(3))]);
+  await pass(2 ** 32);
+  expect(pool.size).toBe(3);
+});
+
+describe('workers are recycled at different moments, never late', () => {
+  it('by age', async () => {
+    const { log } = open({ size: 4, recycle: { afterMs: 10_000 } });
+    await pass(10_010);
+    const times = log.setups.slice(4);
+    expect(times).toHaveLength(4);
+    for (const [i, at] of times.entries()) expect(at - (times[i - 1] ?? 7_800)).toBeGreaterThan(200);
+  });
+
+  it('by tasks', async () => {
+    const { pool, log } = open({ size: 4, recycle: { afterTasks: 50 } });
+    await settle('the stream', [pool.map(numbers(240))]);
+    const counts = [1, 2, 3, 4].map((id) => log.begun.filter(({ workerId }) => workerId === id).length);
+    expect(new Set(counts).size).toBe(4);
+    expect(Math.max(...counts)).toBeLessThanOrEqual(50);
+  });
+});

@@ -1,0 +1,265 @@
+import { type OpenPoolOptions, openPool, PoolClosedError, SpawnError, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { Subject } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { type Chore, chores, pass, resultsOf, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
+import { all, expectConservation, latest } from '../support/mission.js';
+
+/** A database to which workers connect in `setup`. */
+function database(isUp = true) {
+  const db = {
+    isUp,
+    /** Number of connections that it still takes. */
+    room: Number.POSITIVE_INFINITY,
+    hangs: false,
+    tries: [] as number[],
+    setup(): Promise<void> | undefined {
+      db.tries.push(Date.now());
+      if (db.hangs) return new Promise(() => undefined);
+      if (!db.isUp || db.room === 0) throw new Error('no database');
+      db.room--;
+      return undefined;
+    },
+  };
+  return db;
+}
+
+const refused = { status: 'rejected', reason: { name: 'SpawnError', cause: { message: 'no database' } } };
+/** Each task needs a new worker, so an outage is felt at once. */
+const recycle = { afterTasks: 1, overlap: false };
+
+describe('on one machine', () => {
+  const pools: { terminate(): Promise<void> }[] = [];
+  let told: ReturnType<typeof warnings>;
+
+  beforeEach(() => {
+    vi.useFakeTimers({ now: 0, toFake: ['Date', 'setTimeout', 'setInterval', 'clearInterval'] });
+    told = warnings();
+  });
+  afterEach(async () => {
+    try {
+      await settle(
+        'the pools have ended',
+        pools.splice(0).map((pool) => pool.terminate()),
+      );
+      await pass(200);
+      expect(vi.getTimerCount(), 'timers left').toBe(0);
+    } finally {
+      vi.useRealTimers();
+    }
+  });
+
+  function open(db: ReturnType<typeof database>, options: OpenPoolOptions = {}) {
+    const pool = openPool(
+      inlineWorker((n: number) => n * 2, { setup: db.setup }),
+      { size: 3, ...options },
+    );
+    pools.push(pool);
+    return pool;
+  }
+
+  it.each([3, { min: 0, max: 3 }])(
+    'calls fail soon, one worker at a time is tried, and the pool heals: size %o',
+    async (size) => {
+      const db = database(false);
+      const pool = open(db, { size, idleTimeout: 50 });
+      const first = Promise.allSettled([pool.run(1), pool.run(2, { key: 'a' }), pool.run(3, { key: 'a' })]);
+      await pass(60_000);
+      expect(await first).toMatchObject([refused, refused, refused]);
+      const waits = db.tries
+        .slice(-8)
+        .map((at, i, list) => at - (list[i - 1] ?? at))
+        .slice(1);
+      expect(waits.filter((ms) => ms < 2_500 || ms > 5_000)).toEqual([]);
+      expect(new Set(waits).size).toBe(waits.length);
+      const later = Promise.allSettled([pool.run(1)]);
+      await pass(250);
+      expect(latest(pool.status$)).toMatchObject({ phase: 'running', cancelled: 4 });
+      expect(await later).toMatchObject([refused]);
+      db.isUp = true;
+      await pass(5_100);
+      expect(pool.size).toBe(size === 3 ? 3 : 0);
+      expect(await settle('a call', [pool.run(4, { key: 'a' })])).toMatchObject([{ value: 8 }]);
+      expect(told).toEqual([[expect.stringMatching(/short of workers.*no database/), expect.anything()]]);
+      expectConservation(latest(pool.status$));
+    },
+  );
+
+  it('a size that was set during the outage holds after it', async () => {
+    const db = database(false);
+    const pool = open(db);
+    await pass(1_000);
+    pool.resize(5);
+    db.isUp = true;
+    await pass(5_000);
+    expect(pool.size).toBe(5);
+  });
+
+  it('a loop that calls again at once lets the pool heal', async () => {
+    const db = database(false);
+    const pool = open(db);
+    setTimeout(() => Object.assign(db, { isUp: true }), 2_000);
+    const loop = async (left: number): Promise<number> =>
+      pool.run(1).catch((error) => (left > 0 ? loop(left - 1) : Promise.reject(error)));
+    expect(await settle('the loop ends', [loop(100)])).toMatchObject([{ value: 2 }]);
+  });
+
+  it('a call with a delay, or in a paused pool, waits on', async () => {
+    const db = database(false);
+    const [pool, paused] = [open(db), open(db)];
+    paused.pause();
+    const calls = [pool.run(1, { delay: 20_000 }), paused.run(2), paused.map([3])];
+    await settle<unknown>('another call', [pool.run(0), paused.ready]);
+    db.isUp = true;
+    await pass(10_000);
+    paused.resume();
+    expect(await settle<unknown>('the calls', calls)).toMatchObject([{ value: 2 }, { value: 4 }, { value: [6] }]);
+  });
+
+  it('a short crew is ready, warns again for each outage, and becomes whole', async () => {
+    const db = Object.assign(database(), { room: 1 });
+    const pool = open(db);
+    await settle('ready', [pool.ready]);
+    expect([pool.size, told.length]).toEqual([1, 1]);
+    db.room = 2;
+    await pass(11_000);
+    expect(pool.size).toBe(3);
+    pool.resize(4);
+    await pass(7_000);
+    expect([pool.size, told.length]).toEqual([3, 2]);
+  });
+
+  it('streams and ready wait through a short outage, and fail after a long one', async () => {
+    const db = database(false);
+    const pool = open(db, { recycle });
+    setTimeout(() => Object.assign(db, { isUp: true }), 500);
+    expect(await settle<unknown>('both', [pool.ready, pool.map([1, 2])])).toMatchObject([
+      { status: 'fulfilled' },
+      { value: [2, 4] },
+    ]);
+    const quiet$ = new Subject<number>();
+    const quiet = all(pool.solve(quiet$));
+    db.isUp = false;
+    const from = Date.now();
+    expect(await settle('the stream', [pool.map([1, 2, 3, 4, 5, 6])])).toMatchObject([refused]);
+    expect(Date.now() - from).toBeGreaterThanOrEqual(5_000);
+    expect(await settle('ready', [pool.ready])).toMatchObject([refused]);
+    db.isUp = true;
+    await pass(5_000);
+    quiet$.next(7);
+    quiet$.complete();
+    expect(await settle('the stream without tasks', [quiet])).toMatchObject([{ value: [14] }]);
+  });
+
+  it('a stream ends although workers keep getting ready, if they never begin a task', async () => {
+    const onBroadcast = () => sleep(1_500).then(() => Promise.reject(new Error('no database')));
+    const pool = openPool(
+      inlineWorker((n: number) => n, { onBroadcast }),
+      { size: 1 },
+    );
+    pools.push(pool);
+    pool.broadcast('connect');
+    expect(await settle('the stream', [pool.map([1])])).toMatchObject([refused]);
+  });
+
+  it.each([
+    [500, { value: [2, 4, 6] }],
+    [60_000, refused],
+  ])('a run whose workers have worked meets an outage of %i ms', async (ms, outcome) => {
+    const db = database();
+    const solve = (n: number): number => {
+      db.isUp = n > 1;
+      if (n === 1) setTimeout(() => Object.assign(db, { isUp: true }), ms);
+      return n * 2;
+    };
+    const run$ = workerPool({
+      scheduler: [1, 2, 3],
+      worker: inlineWorker(solve, { setup: db.setup }),
+      size: 1,
+      recycle,
+    });
+    expect(await settle('the run', [all(run$)])).toMatchObject([outcome]);
+    await pass(ms);
+  });
+
+  it('a run whose setup has never worked ends after three tries', async () => {
+    const db = database(false);
+    const run$ = workerPool({ scheduler: [1], worker: inlineWorker((n: number) => n, { setup: db.setup }), size: 1 });
+    expect(await settle('the run', [all(run$)])).toMatchObject([refused]);
+    expect([db.tries.length, told.length]).toEqual([3, 0]);
+  });
+
+  it.each([false, true])(
+    'close waits neither for the backoff nor for a probe, and settles ready: probe hangs %s',
+    async (hangs) => {
+      const db = database(false);
+      const pool = open(db, { outageTimeout: Number.POSITIVE_INFINITY });
+      const { ready } = pool;
+      await pass(20_000);
+      db.hangs = hangs;
+      await pass(5_000);
+      void pool.close();
+      await pass(10);
+      expect(latest(pool.status$).phase).toBe('stopped');
+      await expect(ready).rejects.toBeInstanceOf(PoolClosedError);
+    },
+  );
+
+  it('close ends the calls that wait', async () => {
+    const pool = open(database(false));
+    const call = pool.run(1).catch((error) => error);
+    expect(await settle('close', [pool.close()])).toMatchObject([{ status: 'fulfilled' }]);
+    expect(await call).toBeInstanceOf(SpawnError);
+  });
+});
+
+describe('a host', () => {
+  const workerOn = ({ setup }: { setup(): void }) => inlineWorker(({ name }: Chore) => name, { setup });
+
+  it('gives its tasks back, says why, and serves again after the outage', () =>
+    withFleet(async (fleet) => {
+      const told = warnings();
+      const db = database();
+      const host = fleet.host({ worker: workerOn(db), size: 2, recycle });
+      const pool = fleet.open();
+      await settle('ready', [pool.ready]);
+      db.isUp = false;
+      const calls = chores(6).map((chore) => pool.run(chore));
+      await pass(20_000);
+      expect(latest(host.status$).phase).toBe('connecting');
+      expect(`${told}`).toMatch(/host h0 .*no database.*keeps trying/);
+      const other = fleet.host();
+      expect(await settle('the calls', calls)).toMatchObject(chores(6).map(({ name }) => ({ value: name })));
+      await settle('the other has left', [other.close()]);
+      db.isUp = true;
+      expect(await settle('a call', [pool.run({ name: 'back' })])).toMatchObject([{ value: 'back' }]);
+    }));
+
+  it('finishes a stored run through outages, the first at its start', () =>
+    withFleet(async (fleet) => {
+      warnings();
+      let tries = 0;
+      const setup = (): void => {
+        if (tries++ % 8 < 5) throw new Error('no database');
+      };
+      fleet.host({ worker: workerOn({ setup }), recycle });
+      const results = await resultsOf(fleet.run(chores(10)));
+      expect(results.sort()).toEqual(chores(10).map(({ name }) => name));
+    }));
+
+  it('has its own size, but the pool has the rate', () =>
+    withFleet(async (fleet) => {
+      fleet.host();
+      const pool = fleet.open();
+      expect(() => pool.resize(2)).toThrow(/hosts set their own size/);
+      pool.setRate({ limit: 1, perMs: 10_000 });
+      await settle(
+        'the calls',
+        chores(3).map((chore) => pool.run(chore)),
+      );
+      expect(fleet.executions.at(-1)?.from).toBeGreaterThanOrEqual(20_000);
+      const run = fleet.run(chores(1));
+      expect(() => run.pool$.setRate(undefined)).toThrow(/rate of a natsPool cannot change/);
+      await resultsOf(run);
+    }));
+});
