@@ -191,6 +191,11 @@ export class Crew {
     if (wasFixed !== this.isFixed) for (const worker of this.workers.values()) this.lifecycle.watchIdle(worker);
   }
 
+  /** Whether a worker is not ready yet. */
+  get isStarting(): boolean {
+    return [...this.workers.values()].some(({ phase }) => phase === 'starting');
+  }
+
   /** Sends a frame to a worker. Throws, and sends nothing, if a value in the frame cannot be cloned. */
   send(id: WorkerId, frame: DownFrame, transfer?: TransferList): void {
     const worker = this.workers.get(id);
@@ -251,6 +256,15 @@ export class Crew {
     if (!worker) return;
     if (isListening(worker)) worker.terminationReason ??= reason;
     void worker.link.terminate();
+  }
+
+  /** Gives a worker no new tasks and replaces it. If it `isBroken`, its `teardown` may fail. */
+  recycle(id: WorkerId, isBroken = true): void {
+    const worker = this.workers.get(id);
+    if (!worker) return;
+    worker.spoiled = isBroken ? 'broken' : (worker.spoiled ?? 'asked');
+    this.slotManager.recycleIfDue(worker);
+    this.events.retiring(id);
   }
 
   /**
@@ -338,8 +352,10 @@ export class Crew {
       return this.ready(worker);
     }
     if (frame.type === 'outcomes') return this.answered(worker, frame);
+    if (frame.type === 'spoiled') return this.recycle(worker.id, frame.isBroken);
     if (frame.type === 'returned') this.onRevoked(worker, frame.leases);
-    this.events.frame(worker.id, frame);
+    const isExcused = frame.type === 'stopped' && worker.spoiled === 'broken';
+    this.events.frame(worker.id, isExcused ? { ...frame, error: undefined } : frame);
     // The tasks that must rest were taken back by now.
     if (frame.type === 'paused') worker.link.send({ type: 'resume' });
   }

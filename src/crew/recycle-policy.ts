@@ -15,20 +15,23 @@ export interface Service {
   readonly inHand: number;
   /** The worker has been ready for `afterMs`. */
   readonly aged: boolean;
+  /** Set if the worker must begin no further task: it has `asked` for that, or is `broken`. */
+  readonly spoiled?: 'asked' | 'broken' | undefined;
   /** What the worker reported last. */
   readonly memory: MemoryUse | undefined;
 }
 
 /** Whether a worker has been given all the tasks that it may run. */
-export const hasRunAllTasks = ({ afterTasks }: Recycle, { answered, inHand }: Service): boolean =>
-  afterTasks !== undefined && answered + inHand >= afterTasks;
+export const hasRunAllTasks = ({ afterTasks }: Recycle, { answered, inHand, spoiled }: Service): boolean =>
+  spoiled !== undefined || (afterTasks !== undefined && answered + inHand >= afterTasks);
 
 const isAbove = (used = 0, limit = Number.POSITIVE_INFINITY, share = 1): boolean => used > limit * share;
 
 /** Whether a worker has served long enough and should be replaced. */
-export function shouldRecycle(recycle: Recycle, { aged, memory, share, answered, inHand }: Service): boolean {
+export function shouldRecycle(recycle: Recycle, { aged, memory, share, answered, inHand, spoiled }: Service): boolean {
   return (
     aged ||
+    spoiled !== undefined ||
     answered + inHand >= (recycle.afterTasks ?? Number.POSITIVE_INFINITY) * share ||
     isAbove(memory?.heapMb, recycle.aboveHeapMb, share) ||
     isAbove(memory?.rssMb, recycle.aboveRssMb, share)

@@ -194,6 +194,8 @@ export class SlotManager {
   recycleIfDue(worker: SupervisedWorker): void {
     const { slot } = worker;
     const { recycle } = this.config;
+    // A spoiled worker is of no use, and the predecessor may have a long task.
+    if (worker.spoiled && slot.predecessor && !this.closed && isSteady(worker)) this.retireWithoutReplacement(worker);
     // Only one extra worker per slot: the predecessor must be gone before the next replacement starts.
     if (this.closed || slot.predecessor || !isSteady(worker) || !shouldRecycle(recycle, worker)) return;
     // Do not replace a worker that is not needed: the new one would never be idle long enough to leave.

@@ -49,6 +49,7 @@ export interface SupervisedWorker extends Service {
   inHand: number;
   answered: number;
   aged: boolean;
+  spoiled: Service['spoiled'];
   memory: MemoryUse | undefined;
   /** The worker has been idle for `idleTimeout`. */
   idledOut: boolean;
@@ -86,6 +87,7 @@ export function newSupervisedWorker(id: WorkerId, slot: WorkerSlot, link: Link, 
     inHand: 0,
     answered: 0,
     aged: false,
+    spoiled: undefined,
     memory: undefined,
     idledOut: false,
     retired: false,

@@ -41,7 +41,8 @@ export function decodeAnswer(
     const cause = decodeError(values[position] as EncodedError);
     const restMs = restMsOf(values[position] as EncodedError);
     const retryAfterMs = restMs === undefined ? ask(position, () => rules.retryAfter(task, cause)) : undefined;
-    return { position, error: taskError(task, cause), retryAfterMs, restMs };
+    const isExcused = (values[position] as EncodedError)[0]?.isExcused;
+    return { position, error: taskError(task, cause), retryAfterMs, restMs, isExcused };
   };
   const children = ([position, childValues]: readonly [number, readonly unknown[]]): Children => {
     const parent = taskAt(position);

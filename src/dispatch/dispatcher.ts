@@ -35,6 +35,8 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   setWantedWorkers(workers: number): void;
   /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
   setHeldWorkers?(count: number, isStarving: boolean): boolean;
+  /** Reports a worker that should be replaced, with an error that a task had there. */
+  sick?(worker: WorkerId, error: unknown): void;
   warn?(message: string): void;
   /** Called if a policy cannot go on, or cannot be loaded. It must cancel all feeds. */
   failed?(error: unknown): void;
@@ -249,7 +251,9 @@ export class Dispatcher {
     const ledger = this.state.workers.get(worker);
     if (frame.isFailedWindow) {
       const first = frame.leases as LeaseId;
-      const retries = windowRetries(this, worker, first, decodeError(frame.values[0] as EncodedError));
+      const thrown = decodeError(frame.values[0] as EncodedError);
+      const retries = windowRetries(this, worker, first, thrown);
+      if (retries.size > 0) this.config.watch?.windowRetried(worker, [...retries.keys()], thrown);
       this.apply({ type: 'window-failed', worker, first, ranMs: frame.ranMs, retries });
     } else if (ledger) {
       const host = frame.failed && this.config.watch?.hostOf?.(worker);
@@ -342,6 +346,8 @@ export class Dispatcher {
         return this.feeds.get(command.feed)?.fail(command.task, command.last);
       case 'fatal':
         return this.feeds.get(command.feed)?.fatal(command.error);
+      case 'sick':
+        return this.config.sick?.(command.worker, command.error);
       case 'fail-pool':
         return this.config.failed?.(command.error);
       case 'cancel':

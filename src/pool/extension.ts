@@ -10,6 +10,7 @@ export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
 export { DeadlineTimer } from '../dispatch/deadline-timer.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
 export { ObserverHub } from '../dispatch/observer-hub.js';
+export { OutlierDetector } from '../dispatch/outlier-detector.js';
 export type { PlanEvent } from '../dispatch/plan/model/events-and-commands.js';
 export type { FeedConfig } from '../dispatch/plan/model/feed.js';
 export { serves } from '../dispatch/plan/model/lanes.js';
@@ -20,8 +21,10 @@ export type { FeedView, WorkerView } from '../dispatch/plan/model/view.js';
 export {
   ABANDONED,
   type Abandonment,
+  failuresOf,
 } from '../dispatch/plan/model/worker-ledger.js';
 export type { AssignControl, Assigner, JointLease, PlanControl, Policy } from '../dispatch/plan/policies/policy.js';
+export { RETRY_PATIENCE_MS } from '../dispatch/plan/rules/retry-elsewhere.js';
 export { retryAfter } from '../dispatch/retry-policy.js';
 export { taskError, timeoutError } from '../dispatch/task-errors.js';
 export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/timeout-scan.js';
@@ -64,4 +67,4 @@ export { type Destination, sourceFor, streamFrom, streamOf } from './streams/fee
 export { streams } from './streams/result-streams.js';
 export type { KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
 export { assemblePool } from './topology.js';
-export { noWorkersError, replacementWarning } from './worker-events.js';
+export { noWorkersError, replacementWarning, sickWarning } from './worker-events.js';

@@ -28,7 +28,7 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
   const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
   const setupData = cloneOption('setupData', options.setupData, rules);
-  const linkConfig = { concurrency, setupData, reportsMemory, ...rules };
+  const linkConfig = { concurrency, setupData, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
     const { faults, links = inlineLinks } = worker;

@@ -8,7 +8,6 @@ import { OptionError, RearguardError } from '../base/errors/error-classes.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
-import type { CrewEvents } from '../crew/crew.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import { takesTasks } from '../quorum/pool-phase.js';
 import { Shutdown } from '../quorum/shutdown.js';
@@ -40,7 +39,7 @@ export interface PoolStages extends WorkerStages {
 
 /** What the stages report to the engine. */
 export interface StageEvents {
-  readonly workers: CrewEvents;
+  readonly workers: WorkerEvents;
   /** Takes the lines that workers print. */
   readonly logs$: Subject<LogLine>;
   /** The plan state has changed: something was settled, queued, or has ended. */

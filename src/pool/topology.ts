@@ -42,6 +42,7 @@ export function assemblePool(
       watch: observers,
       setHeldWorkers: (count, isStarving) =>
         crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
+      sick: (worker, error) => (crew.sick ? crew.sick(worker, error) : engine.workers.sick(worker, error)),
       failed: (error) => engine.failAll(error),
       changed: () => engine.changed(),
     });
@@ -49,6 +50,7 @@ export function assemblePool(
     const addons = new PoolAddons(options, dispatcher);
     // Results of `run()` calls: their promises.
     const calls = () => promiseSink({ later: settings.later, told: () => engine.changed() });
+    if (open) observers.add(engine.workers.outliers);
     open?.logs?.connect(engine.logs$, observers);
     open?.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
     return { membership, crew, dispatcher, addons, calls, observers, lingering: open?.lingering, warn };

@@ -1,6 +1,7 @@
 import type { MemberState } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
 import type { WorkerId } from '../base/contract/task.js';
+import { describeThrown } from '../base/errors/describe-thrown.js';
 import { SpawnError } from '../base/errors/error-classes.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
@@ -10,6 +11,7 @@ import type { Loss } from '../crew/link/link.js';
 import { describeLoss } from '../crew/restart-policy.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
+import { OutlierDetector } from '../dispatch/outlier-detector.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
 import type { Shutdown } from '../quorum/shutdown.js';
 import type { PoolCrew } from './pool-types.js';
@@ -39,6 +41,12 @@ export class WorkerEvents implements CrewEvents {
   lostWorkers = 0;
   failedReplacements = 0;
   presentOutage: Outage | undefined;
+  readonly outliers: OutlierDetector<WorkerId> = new OutlierDetector(
+    (id) => (this.pool.stages.dispatcher.state.workers.get(id)?.isRetiring === false ? id : undefined),
+    (id, error) => this.sick(id, error),
+    () => this.pool.stages.dispatcher.state.assigner !== undefined,
+  );
+  private hasWarnedOfSick = false;
   private readonly pool: WorkerEventsPool;
 
   constructor(pool: WorkerEventsPool) {
@@ -47,6 +55,7 @@ export class WorkerEvents implements CrewEvents {
 
   joined(id: WorkerId): void {
     this.pool.stages.membership.workerJoined(id);
+    this.expectWorkers();
   }
 
   startCancelled(id: WorkerId): void {
@@ -69,6 +78,7 @@ export class WorkerEvents implements CrewEvents {
     const { dispatcher, membership, observers } = this.pool.stages;
     if (frame.type === 'ready') {
       observers.workerReady(id);
+      this.expectWorkers();
       dispatcher.apply({ type: 'worker-ready', worker: id });
     } else if (frame.type === 'parts') dispatcher.parts(id, frame);
     else if (frame.type === 'progress') dispatcher.progress(id, frame);
@@ -86,6 +96,7 @@ export class WorkerEvents implements CrewEvents {
     const { stages, shutdown } = this.pool;
     if (loss.isPermanent) this.pool.failAll(new SpawnError(loss.reason, { cause: loss.cause }));
     this.lostWorkers++;
+    this.expectWorkers();
     stages.observers.workerLost(id, loss);
     if (stages.crew.isStopping)
       shutdown.recordTeardownError(`worker ${id} ${loss.reason} before it had stopped`, loss.cause);
@@ -102,6 +113,7 @@ export class WorkerEvents implements CrewEvents {
 
   workerExited(id: WorkerId, replaced: boolean): void {
     const { dispatcher, membership } = this.pool.stages;
+    this.outliers.forget(id);
     if (replaced) membership.removeWorker(id);
     dispatcher.apply({ type: 'worker-gone', worker: id });
   }
@@ -114,7 +126,23 @@ export class WorkerEvents implements CrewEvents {
   noWorkersLeft(loss: Loss): void {
     this.pool.failAll(noWorkersError(loss));
   }
+
+  sick(id: WorkerId, error: unknown): void {
+    const { crew, warn } = this.pool.stages;
+    if (!this.hasWarnedOfSick) warn(sickWarning(`worker ${id} is replaced`, error));
+    this.hasWarnedOfSick = true;
+    crew.recycle?.(id);
+  }
+
+  /** The first worker to be ready may be sick, so its retries wait for the others. */
+  private expectWorkers(): void {
+    const { crew, dispatcher } = this.pool.stages;
+    dispatcher.record({ type: 'workers-expected', until: crew.isStarting ? Number.POSITIVE_INFINITY : 0 });
+  }
 }
+
+export const sickWarning = (measure: string, error: unknown): string =>
+  `${measure}, because it seems sick: one task after the other fails there${error === undefined ? '' : ` (${describeThrown(error)})`}`;
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
   new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause });

@@ -5,9 +5,11 @@ import type { WorkerInit } from '../base/wire/handshake.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { isAborted } from './lease-state-writer.js';
 import type { ProgressThrottle } from './progress-throttle.js';
+import type { Spoilage } from './spoilage.js';
 
 /** What a task needs of its worker. */
 export interface TaskWorker extends Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile' | 'checkClones' | 'remote'> {
+  readonly spoilage: Spoilage;
   openProgress(lease: LeaseId): ProgressThrottle;
 }
 
@@ -102,6 +104,11 @@ export class RunningTask implements TaskContext {
       this.progress ??= this.worker.openProgress(this.lease);
       this.progress.report(snapshot('progress', value, this.worker));
     };
+  }
+
+  /** Bound like `enqueue`. */
+  get recycleWorker(): () => void {
+    return () => this.worker.spoilage.ask(this.lease);
   }
 
   private get at(): number {

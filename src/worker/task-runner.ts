@@ -14,6 +14,7 @@ import { MultiResultTasks } from './multi-result/multi-result-tasks.js';
 import { Outbox } from './outbox.js';
 import { ProgressThrottle } from './progress-throttle.js';
 import { RunningTasks } from './running-tasks.js';
+import { Spoilage } from './spoilage.js';
 import { RunningTask, type TaskWorker } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
 
@@ -54,6 +55,10 @@ export class TaskRunner {
     this.outbox = new Outbox(welcome, env, shared);
     this.welcome = {
       ...welcome,
+      spoilage: new Spoilage(welcome, (isBroken) => {
+        env.post({ type: 'spoiled', isBroken });
+        this.giveBackAll();
+      }),
       openProgress: (lease) => new ProgressThrottle(env, (value) => this.outbox.progress(lease, value)),
     };
     this.multiResults = new MultiResultTasks(env, {
@@ -83,6 +88,7 @@ export class TaskRunner {
   accept(frame: TasksFrame): void {
     this.backlog.add(frame);
     if (frame.refusal) this.aborted.set(frame.first, decodeError(frame.refusal));
+    if (this.welcome.spoilage.isSpoiled) this.giveBackAll();
     if (this.idle) {
       this.idle = false;
       this.turnAt = this.env.now();
@@ -149,6 +155,11 @@ export class TaskRunner {
     else work();
   }
 
+  private giveBackAll(): void {
+    const leases = this.backlog.giveBack(Number.POSITIVE_INFINITY);
+    if (leases.length > 0) this.returned(leases.reverse());
+  }
+
   private returned(leases: LeaseId[]): void {
     for (const lease of leases) this.aborted.delete(lease);
     this.env.post({ type: 'returned', leases });
@@ -204,7 +215,8 @@ export class TaskRunner {
     // In a process, the claim also saves these two.
     this.outbox.publish();
     markBegun(welcome.block, task.place, lease, startedAt + this.toPoolClock);
-    if (this.claims?.claim(lease) === false && !frame.isMoved) {
+    // A moved task cannot go back. Its claim would make the link forget the tasks that a spoiled worker gives back.
+    if (!(frame.isMoved && welcome.spoilage.isSpoiled) && this.claims?.claim(lease) === false && !frame.isMoved) {
       markEnded(welcome.block, task.place);
       this.returned(backlog.dropFirst());
       return startedAt;
@@ -272,7 +284,7 @@ export class TaskRunner {
 
   private fail(task: RunningTask, error: unknown): number {
     task.settle();
-    const thrown = ErrorSnapshot.is(error) ? error : new ErrorSnapshot(error, this.welcome);
+    const thrown = ErrorSnapshot.is(error) ? error : this.welcome.spoilage.failure(task.lease, error);
     const time = this.leave(task, this.outbox.failure(task, thrown));
     if (restMsOf(thrown.encoded) !== undefined) {
       this.pauses++;

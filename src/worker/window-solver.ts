@@ -3,9 +3,7 @@ import type { SolverHooks, SolverModule } from '../base/contract/solver.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { snapshot, toMove } from '../base/serialization/pack-values.js';
-import type { CloneRules } from '../base/serialization/value-format.js';
 import type { WindowAnswer } from '../base/wire/worker-frames.js';
-import { ErrorSnapshot } from './error-snapshot.js';
 import type { RunningTask } from './task-context.js';
 import { snapshotResult, transfer, unwrapTransfer } from './transfer.js';
 
@@ -20,13 +18,12 @@ export function windowSolver<T, R>(
     offer: 'batch',
     solve(tasks, context) {
       const window = context as RunningTask;
-      const rules = window.worker;
       const count = (tasks as T[]).length;
       // The window has travelled as one value, but its tasks share nothing.
       const own = (tasks as T[]).map((task) => snapshot('task', task, {}) as T);
       const results = solveBatch(own, batchContext(window, count));
       const answer = (given: unknown) => {
-        const entries = entriesOf(given, count, rules);
+        const entries = entriesOf(given, count, window);
         return entries.some(isThenable) ? Promise.all(entries).then(answerOf) : answerOf(entries as Entry[]);
       };
       return isThenable(results) ? Promise.resolve(results).then(answer) : answer(results);
@@ -46,6 +43,7 @@ function batchContext(window: RunningTask, count: number): BatchContext & Pick<R
     workerId: window.workerId,
     carried: window.carried,
     report: window.report,
+    recycleWorker: window.recycleWorker,
     taskIds: typeof ids === 'number' ? Array.from({ length: count }, (_, at) => ids + at) : ids,
     attempts: attempts ?? new Array<number>(count).fill(1),
     enqueue(task, parent) {
@@ -64,39 +62,39 @@ interface Entry {
 }
 
 /** Copies the results. One that is a promise, as `tasks.map(async …)` returns it, is copied when it settles. */
-function entriesOf(results: unknown, count: number, rules: CloneRules): (Entry | Promise<Entry>)[] {
+function entriesOf(results: unknown, count: number, window: RunningTask): (Entry | Promise<Entry>)[] {
   if (!Array.isArray(results) || results.length !== count) {
     const got = Array.isArray(results) ? `one of length ${results.length}` : typeof results;
     const error = new TypeError(
       `a batch solver must return an array of length ${count}, one result for each task: got ${got}`,
     );
     // Not thrown: the solver has done its work, and would do it again in halves.
-    return new Array<Entry>(count).fill(failureOf(error, rules));
+    return new Array<Entry>(count).fill(failureOf(error, window));
   }
   // Results may be views of one buffer. That is moved only if no other result needs it, or may yet.
   const moved = results.flatMap((result) => toMove(unwrapTransfer(result)?.list) ?? []);
   const movesBuffers = new Set(moved).size === moved.length && !results.some(isThenable);
   const entryOf = (result: unknown): Entry => {
-    if (isError(result)) return failureOf(result, rules);
+    if (isError(result)) return failureOf(result, window);
     const { value, list = [] } = unwrapTransfer(result) ?? { value: result };
     try {
       const wanted = transfer(value, movesBuffers ? list : list.filter((item) => !('byteLength' in item)));
-      const copy = snapshotResult('result', wanted, rules);
+      const copy = snapshotResult('result', wanted, window.worker);
       const wrapped = unwrapTransfer(copy);
       return { value: wrapped ? wrapped.value : copy, isFailed: false, moved: wrapped?.list ?? [] };
     } catch (error) {
-      return failureOf(error, rules);
+      return failureOf(error, window);
     }
   };
   const rejected = (cause: unknown): Entry =>
-    failureOf(isError(cause) ? cause : new Error('the task was rejected', { cause }), rules);
+    failureOf(isError(cause) ? cause : new Error('the task was rejected', { cause }), window);
   return Array.from(results, (result) =>
     isThenable(result) ? Promise.resolve(result).then(entryOf, rejected) : entryOf(result),
   );
 }
 
-const failureOf = (error: unknown, rules: CloneRules): Entry => ({
-  value: new ErrorSnapshot(error, rules).encoded,
+const failureOf = (error: unknown, { worker, lease }: RunningTask): Entry => ({
+  value: worker.spoilage.failure(lease, error).encoded,
   isFailed: true,
   moved: [],
 });

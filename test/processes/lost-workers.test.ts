@@ -1,3 +1,3 @@
 import { describeFaults } from '../support/isolation.js';
 
-describeFaults('exit', 'uncaught', 'retry-after');
+describeFaults('exit', 'uncaught', 'retry-after', 'spoiled');

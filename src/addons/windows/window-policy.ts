@@ -99,12 +99,15 @@ export class WindowPolicy implements Policy, Assigner {
   private serveFreeWorkers(plan: AssignControl, lane: WindowLane): number | undefined {
     const { concurrency, totals } = plan.state;
     const isFree = ({ id }: WorkerView): boolean => this.jointLeases(id).length < concurrency;
-    for (let worker = plan.findWorker(lane.label, isFree); worker; worker = plan.findWorker(lane.label, isFree)) {
+    for (let free = plan.findWorker(lane.label, isFree); free; free = plan.findWorker(lane.label, isFree)) {
       lane.fill(plan);
       this.reviewFeeds(plan);
       const window = lane.next(plan);
       if (!window) return lane.waiting.oldest?.dueAt;
-      const tasks = [...window.tasks].slice(0, worker.remainingTasks);
+      const all = [...window.tasks];
+      const worker = plan.steer(free, all);
+      if (!worker) continue;
+      const tasks = all.slice(0, worker.remainingTasks);
       if (tasks.length > plan.rate.remaining) return plan.rate.nextAt;
       const isSuspect = (tasks[0] as Task).suspect;
       if ((isSuspect && worker.unanswered > 0) || plan.allowance(worker) === 0) return undefined;

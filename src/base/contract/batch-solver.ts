@@ -23,7 +23,7 @@ export interface WindowOptions<T = unknown> {
 }
 
 /** Describes the current window to its batch solver, and lets the solver add child tasks. */
-export interface BatchContext<T = unknown> extends Pick<TaskContext, 'aborted' | 'workerId'> {
+export interface BatchContext<T = unknown> extends Pick<TaskContext, 'aborted' | 'workerId' | 'recycleWorker'> {
   /**
    * Aborted when the solver should give up the window: all its tasks were cancelled, the `timeout` of one of them has
    * passed, or the pool is terminated.

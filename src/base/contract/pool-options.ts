@@ -61,6 +61,16 @@ export interface Recycle {
    */
   readonly aboveRssMb?: number | undefined;
   /**
+   * Errors that spoil a worker, each by its `name`, the name of one of its classes, or its `code`, such as
+   * `['ExitStatus', 'ERR_DLOPEN_FAILED']`. They also count as a `cause` or among `errors`. A `WebAssembly.RuntimeError`
+   * always does; to keep the worker, catch it and throw something else. Default: no others.
+   *
+   * The task fails as usual. Its worker begins no further task and is replaced, and a failure of its `teardown` is
+   * ignored. Tasks that wait in it go to other workers. Tasks that run beside it go on, and run again if they fail,
+   * unless they cannot or `maxAttempts` is 1. None of them loses an attempt.
+   */
+  readonly onErrors?: readonly (string | number)[] | undefined;
+  /**
    * Whether the replacement starts while the old worker is still running, so that tasks do not have to wait. With
    * `false`, the old worker stops first. Use this if `setup` needs something that `teardown` releases, such as a lock,
    * a port or a file. Tasks wait in the meantime, and none is lost. Default true.
@@ -71,6 +81,14 @@ export interface Recycle {
 /**
  * Whether and how failed tasks are retried. Attempts that fail because their worker was lost are not counted here:
  * `SolveOptions.maxAttempts` limits them.
+ *
+ * A retry goes to another worker, and another host, if there is one. It waits for that worker while other tasks go on,
+ * until the worker has been silent for 2 s plus the time of two usual tasks.
+ *
+ * A worker is sick if at least 5 tasks in a row fail on it and then succeed elsewhere; more if tasks fail there too. It
+ * is also sick if 8 in a row have failed and their retries have waited in vain. It is replaced, with a warning for the
+ * first. A sick host gets no tasks for 10 s, then for twice as long each time, up to 5 minutes, unless it is the last
+ * one or the last with a label. The models are Envoy's outlier detection and Spark's exclusion of executors.
  *
  * @typeParam T - task.
  */

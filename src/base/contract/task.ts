@@ -80,6 +80,8 @@ export interface Task extends KeyAndPriority {
   readonly suspect: boolean;
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */
   readonly history: readonly FailedAttempt[] | undefined;
+  /** Where a window with this task has failed and was retried. That is no attempt of the task. */
+  readonly failedWindows?: readonly Pick<FailedAttempt, 'workerId' | 'host'>[];
   /** `undefined` until the task is known to give several results. */
   readonly several: MultiResultState | undefined;
 }

@@ -17,6 +17,9 @@ const MAX_PARTS = 5_000;
 // Deep enough to show a request attached to an error, but not the socket behind it.
 const PLAIN_DEPTH = 3;
 
+/** Is among the names of a trap. Its own name, `RuntimeError`, is that of many classes. */
+export const TRAP = 'WebAssembly.RuntimeError';
+
 function isError(value: unknown): value is Error {
   try {
     // The tag finds errors of other realms, the prototype finds proxies.
@@ -39,6 +42,8 @@ function classNames(error: object): string[] {
   // The last prototype is `Object.prototype`, which carries no information.
   if (!proto || !Object.getPrototypeOf(proto)) return [];
   const name: unknown = proto.constructor?.name;
+  // Unlike `instanceof`, this finds the class of any realm.
+  if (name === 'RuntimeError' && /\{\s*\[native code\]/.test(String(proto.constructor))) return [name, TRAP, 'Error'];
   return [...(typeof name === 'string' && name !== '' ? [name] : []), ...classNames(proto)];
 }
 

@@ -92,12 +92,21 @@ export class RevocableTasks {
     return Object.assign(leases, { isPart: true } as const);
   }
 
-  /** The worker names all leases that it has found revoked. Returns a frame with those that `revoke` has not returned. */
+  /**
+   * The worker names all leases that it has found revoked, or all that it has if it is spoiled. Returns a frame with those
+   * that `revoke` has not returned.
+   */
   returned(leases: readonly LeaseId[]): UpFrame & { type: 'returned' } {
-    const contested = leases.filter((lease) => this.contested.delete(lease));
+    const batchOf = (lease: LeaseId) => this.waiting.find(({ from, to }) => from <= lease && lease < to);
+    const fresh = leases.filter((lease) => this.contested.delete(lease) || batchOf(lease));
+    for (const lease of fresh) {
+      const batch = batchOf(lease);
+      if (batch) batch.to = lease;
+    }
+    this.waiting = this.waiting.filter(({ from, to }) => from < to);
     // The worker names them in order, so it has begun the lower ones.
     for (const lease of this.contested) if (lease < (leases[0] as LeaseId)) this.contested.delete(lease);
-    return { type: 'returned', leases: contested };
+    return { type: 'returned', leases: fresh };
   }
 
   /** Forgets the batches that the worker has passed. Returns the first lease that it has not claimed. */

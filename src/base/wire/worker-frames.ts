@@ -2,7 +2,10 @@ import type { SolverOffer } from '../contract/solver.js';
 import type { LeaseId } from '../contract/task.js';
 
 /** One error or value, encoded to be sent to another thread. */
-export type EncodedPart =
+export type EncodedPart = {
+  /** Set in the first part if another task had spoiled the worker, so that the failure costs no attempt. */
+  isExcused?: true;
+} & (
   | { readonly kind: 'value'; readonly value: unknown }
   | {
       readonly kind: 'error';
@@ -13,7 +16,8 @@ export type EncodedPart =
       readonly fields: ReadonlyMap<string, unknown>;
       /** Properties that refer to other parts by position: `cause`, `errors` … */
       readonly links: ReadonlyMap<string, number | readonly number[]>;
-    };
+    }
+);
 
 /** A thrown value, followed by the errors that it refers to. The list is flat, so depth and cycles do not matter. */
 export type EncodedError = readonly EncodedPart[];
@@ -124,6 +128,8 @@ export type UpFrame =
   | { readonly type: 'returned'; readonly leases: LeaseId[]; readonly isPart?: true }
   /** A task has thrown a `RetryAfterError`. No task begins until `resume`, so that those that wait can be taken back. */
   | { readonly type: 'paused' }
+  /** The worker begins no further task, and gives back all that it gets. `isBroken`: an error is the reason. It may come again. */
+  | { readonly type: 'spoiled'; readonly isBroken: boolean }
   | ProgressFrame
   | PartsFrame
   | OutcomesFrame

@@ -5,7 +5,7 @@ import type { Command, PlanEvent } from './model/events-and-commands.js';
 import { unlockKeys } from './model/keys-of-abandoned-tasks.js';
 import type { PlanState } from './model/plan-state.js';
 import { expireOld } from './model/rate-limiter.js';
-import { updateTotals } from './model/running-totals.js';
+import { updateTotals, updateWorkerTotals } from './model/running-totals.js';
 import type { AssignControl, Policy } from './policies/policy.js';
 import { assign, isRateLimited, prefetch } from './rules/assign.js';
 import { revokeOverdue } from './rules/overdue-tasks.js';
@@ -13,6 +13,7 @@ import { preemptForHead } from './rules/preempt-for-ordered-head.js';
 import { replenish } from './rules/pull.js';
 import { endRests, nextRestEnd } from './rules/rests.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
+import { releaseRetries, reviewRetries } from './rules/retry-elsewhere.js';
 import { earliest, scheduleWakeUp, stealWork } from './rules/work-stealing.js';
 
 /**
@@ -31,6 +32,10 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   for (const event of events) if (!(control && isHandled(policies, event, control))) apply(state, event, commands);
   if (state.restingFeeds.size > 0) endRests(state);
   unlockKeys(state);
+  if (state.avoiding.size > 0) {
+    updateWorkerTotals(state);
+    releaseRetries(state);
+  }
   if (control) for (const policy of policies) policy.review?.(control);
   if (state.cancelWaiting) cancelWaiting(state, state.cancelWaiting.reason, commands);
   if (control) for (const policy of policies) policy.advance?.(control);
@@ -41,8 +46,10 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   const heldUntil = control && assigner ? assigner.assign(control) : assignBatches(state, commands);
   replenish(state, commands);
   // Every change to the totals comes with a command, unless a policy has made it.
-  if (commands.length > before || control) updateTotals(state);
+  const hasRetriesWaiting = state.avoiding.size > 0;
+  if (commands.length > before || control || hasRetriesWaiting) updateTotals(state);
   let dueAt = state.restingFeeds.size > 0 ? nextRestEnd(state) : undefined;
+  if (hasRetriesWaiting) dueAt = earliest(dueAt, reviewRetries(state, commands));
   if (control) {
     for (const policy of policies) dueAt = earliest(dueAt, policy.finish?.(control));
     control.commands = [];
@@ -89,6 +96,7 @@ const URGENCY: Record<Command['type'], number> = {
   fail: 1,
   fatal: 1,
   'fail-pool': 1,
+  sick: 1,
   cancel: 1,
   'cancel-leader': 1,
   retry: 1,

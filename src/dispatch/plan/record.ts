@@ -19,6 +19,9 @@ export function record(state: PlanState, note: PlanNote | PolicyNote): void {
       if (state.rateLimiter) confirmSent(state.rateLimiter, note.at);
       if (state.control) for (const policy of state.policies) policy.sent?.(note.at);
       return;
+    case 'workers-expected':
+      state.expectsWorkersUntil = note.until;
+      return;
     case 'policy-added':
       state.control ??= new Control(state);
       state.policies = [note.policy, ...state.policies];

@@ -62,6 +62,7 @@ const NEVER: CheckedPoolOptions['recycle'] = {
   afterMs: undefined,
   aboveHeapMb: undefined,
   aboveRssMb: undefined,
+  onErrors: undefined,
   overlap: true,
 };
 
@@ -95,6 +96,14 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
       afterMs: or(milliseconds),
       aboveHeapMb: megabytes,
       aboveRssMb: megabytes,
+      onErrors: or(
+        need(
+          'an array of names or codes of errors, such as ["ExitStatus"]',
+          (given: unknown) =>
+            Array.isArray(given) &&
+            given.every((each) => Number.isInteger(each) || (typeof each === 'string' && each !== '')),
+        ),
+      ),
       overlap: or(flag, true),
     }),
     NEVER,

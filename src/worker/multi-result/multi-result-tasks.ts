@@ -1,5 +1,4 @@
 import type { LeaseId } from '../../base/contract/task.js';
-import { ErrorSnapshot } from '../error-snapshot.js';
 import { pauseTimer, resumeTimer } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
 import type { ThreadEnv } from '../thread-env.js';
@@ -77,7 +76,7 @@ export class MultiResultTasks {
         }
       },
       snapshot: (value, ahead) => snapshotResult(`result ${given + ahead}`, value, task.worker),
-      snapshotError: (error) => new ErrorSnapshot(error, task.worker),
+      snapshotError: (error) => task.worker.spoilage.failure(lease, error),
       pause(work) {
         runner.flushNow();
         env.later(work);

@@ -108,6 +108,12 @@ export function copyPlan(state: PlanState): PlanState {
     workersByLoad: state.workersByLoad.copy(),
     overloadedWorkers: state.overloadedWorkers.copy(),
     revokingWorkers: new Set(state.revokingWorkers),
+    avoiding: new Map(
+      [...state.avoiding].map(([key, { worker, tasks }]) => [
+        key,
+        { worker, tasks: new Set([...tasks].map(copyTask)) },
+      ]),
+    ),
     totals: { ...state.totals },
     restingFeeds: new Set([...state.restingFeeds].map(({ id }) => feeds.get(id) as Feed)),
     emittingOrderedFeeds: new Set(state.emittingOrderedFeeds),

@@ -256,12 +256,18 @@ function checkLiveness(state: PlanState): void {
     waiting.length > 0 && !state.paused && (state.rateLimiter?.count ?? 0) >= (state.rateLimiter?.limit ?? 0);
   must(
     !state.rateLimiter ||
+      state.avoiding.size > 0 ||
       keysOf(state)?.timers.least !== undefined ||
       state.restingFeeds.size > 0 ||
       (state.wakeAt !== undefined) === isHeldUp ||
       [...state.feeds.values()].some((feed) => feed.isCoalescing),
     'the pool is woken when it may hand out again, if somebody waits for that',
     () => ({ wakeAt: state.wakeAt, pace: state.rateLimiter, waiting: waiting.length }),
+  );
+  must(
+    state.avoiding.size === 0 || state.wakeAt !== undefined,
+    'a retry that waits for another worker is looked at again',
+    () => [...state.avoiding.keys()],
   );
   if (waiting.length === 0 || state.paused || (state.rateLimiter && isHeldUp)) return;
   const suspects = waiting.some((feed) =>

@@ -78,9 +78,12 @@ function keyOfFates({ fates, scripts }: Books): string {
 }
 
 function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[], isShared: boolean): string {
-  const keyOfTask = ({ id, feed, attempts, losses, suspect, value, several }: Task): string => {
+  const keyOfTask = ({ id, feed, attempts, losses, suspect, value, several, history, failedWindows }: Task): string => {
     const begun = books.begun[id] ? '' : id > (books.latest[feed] ?? -1) ? 'n' : 'v';
-    return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${begun}${'z'.repeat(books.restsOf(id))}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
+    const failedOn = [...(failedWindows ?? []), ...((attempts > losses && history) || [])].map(
+      ({ workerId }) => workerId,
+    );
+    return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${failedOn}${begun}${'z'.repeat(books.restsOf(id))}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
   };
   const { rateLimiter, now, wakeAt, reviewAt } = state;
   const ahead = (at: number): string => (at - now).toFixed(3);
@@ -105,6 +108,7 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     key += `${when(worker.pendingRevocations > 0, `r${worker.pendingRevocations}`)}:`;
     for (const entry of openLeases) key += entry === undefined ? '_,' : entry === ABANDONED ? 'x,' : keyOfTask(entry);
   }
+  for (const { worker, tasks } of state.avoiding.values()) key += `!${worker}:${[...tasks].map(({ id }) => rank[id])}`;
   // A single feed shares the workers with no other.
   const zero = Math.min(...[...state.feeds.values()].map(({ chargedMs }) => chargedMs), state.newFeedsChargedMs);
   const account = (ms: number): string => (ms - zero).toFixed(3);

@@ -166,6 +166,7 @@ export class World implements CrewModelEvents {
       const state = this.plan;
       const parked = permitGateOf(state)?.asked ?? [];
       const known = parked.length;
+      const avoiding = [...state.avoiding.values()].flatMap(({ tasks }) => [...tasks]);
       const commands = plan(state, events);
       // A permit comes as a retry does. The slot that its task did not take is offered again.
       for (const task of parked.slice(known)) {
@@ -177,7 +178,8 @@ export class World implements CrewModelEvents {
       for (const check of checks) check(executed);
       for (const command of commands) {
         this.books.enter(state, command);
-        this.carryOut(command);
+        // A retry that waits for another worker has no timer.
+        if (command.type !== 'forget-retry' || !avoiding.includes(command.task)) this.carryOut(command);
       }
     }
     this.busy = false;

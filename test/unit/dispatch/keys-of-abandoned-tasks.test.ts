@@ -59,14 +59,14 @@ describe.each(ENDS)('a task that was given up keeps its key until its worker %s:
     const commands = due(planning, planning.timedOut(1, 0, 0));
     expect(leases(commands)).toEqual([]);
     expect(planning.feed(1)).toMatchObject({ inFlight: 0, retried: 1, waitingRetry: new Set([expect.anything()]) });
-    expect(leases(end(planning))).toEqual([`${nextWorker(planning)}: a1`]);
+    expect(leases(end(planning))).toEqual(['2: a1']);
   });
 
   test('its own next attempt begins when it is due, if that is later', () => {
     const planning = running(['a1', 'a2']);
     const commands = planning.timedOut(1, 0, 50);
     expect(leases(end(planning))).toEqual([]);
-    expect(leases(due(planning, commands))).toEqual([`${nextWorker(planning)}: a1`]);
+    expect(leases(due(planning, commands))).toEqual(['2: a1']);
   });
 
   test('one that comes meanwhile waits too', () => {

@@ -106,8 +106,8 @@ describe('tasks of the same key', () => {
     pulled(planning, 'a1', 'a2');
     const [retry] = ofType(planning.answered(1, { first: 0, failed: [[0, 50]] }), 'retry');
     expect(planning.feed(1).inFlight).toBe(0);
-    expect(leases(planning.apply({ type: 'retries-due', tasks: [(retry as { task: Task }).task] }))).toEqual(['1: a1']);
-    expect(leases(planning.answered(1, { first: 1, failed: [[0, undefined]] }))).toEqual(['1: a2']);
+    expect(leases(planning.apply({ type: 'retries-due', tasks: [(retry as { task: Task }).task] }))).toEqual(['2: a1']);
+    expect(leases(planning.answered(2, { first: 0, failed: [[0, undefined]] }))).toEqual(['1: a2']);
   });
 
   test('go on once the one before has failed with its last worker', () => {

@@ -83,6 +83,13 @@ export class Run {
     return this.heard - this.taken;
   }
 
+  /** The retries that wait for their time, and not for another worker. */
+  private get delayed(): Task[] {
+    const { feeds, avoiding } = this.planning.state;
+    const lines = [...avoiding.values()];
+    return [...(feeds.get(1)?.waitingRetry ?? [])].filter((task) => !lines.some(({ tasks }) => tasks.has(task)));
+  }
+
   boot(): void {
     const id = this.nextWorker++;
     this.hands.set(id, []);
@@ -139,7 +146,7 @@ export class Run {
   }
 
   retry(): void {
-    const [task] = this.planning.state.feeds.get(1)?.waitingRetry ?? [];
+    const [task] = this.delayed;
     if (task) this.hear(this.planning.apply({ type: 'retries-due', tasks: [task] }));
   }
 
@@ -248,9 +255,14 @@ export class Run {
     }
     for (let i = 0; !this.isOver; i++) {
       if (i > 10_000) throw new Error('it does not end');
-      for (const task of this.planning.state.feeds.get(1)?.waitingRetry ?? [])
-        this.hear(this.planning.apply({ type: 'retries-due', tasks: [task] }));
+      for (const task of this.delayed) this.hear(this.planning.apply({ type: 'retries-due', tasks: [task] }));
       if (this.work(i)) continue;
+      const { state } = this.planning;
+      if (this.out.length === this.taken && state.avoiding.size > 0) {
+        state.now = state.wakeAt as number;
+        this.hear(this.planning.apply({ type: 'woken' }));
+        continue;
+      }
       if (this.out.length === this.taken) throw new Error('everybody waits');
       this.take(1);
       this.check();

@@ -19,6 +19,7 @@ export function batchMessage(
   frame: TasksFrame,
   tasks: readonly Task[],
   entries: JournalEntries | undefined,
+  avoids: BatchMessage['avoids'],
 ): BatchMessage {
   const first = tasks[0] as Task;
   const { maxAttempts = 1, rerun, order } = feeds.get(first.feed) ?? {};
@@ -32,6 +33,7 @@ export function batchMessage(
     frame: skips ? { ...frame, skips } : frame,
     timeouts: frame.timed ? timeoutsOf(tasks, assigner !== undefined) : undefined,
     alone: first.suspect ? (needsHost ? 'host' : 'worker') : undefined,
+    ...(avoids && { avoids }),
     hasKeys: first.key !== NO_KEY,
     names: entries?.names,
     isOnce: entries !== undefined && maxAttempts === 1,

@@ -125,6 +125,7 @@ export class RemoteCrew implements PoolCrew {
       changed: (host) => {
         // By the first sign of life all hosts have answered. If none fits, the options are wrong.
         if (this.misfit && !this.solverKind) this.engine.offered(this.misfit.offer);
+        this.slots.sick.review();
         this.slots.placement.changed(host);
         this.slots.placement.rebalance();
         this.engine.changed();
@@ -191,6 +192,10 @@ export class RemoteCrew implements PoolCrew {
     this.slots.send(slot, { type: 'return', count });
   }
 
+  sick(slot: WorkerId, error: unknown): void {
+    this.slots.sick.slotIsSick(slot, error);
+  }
+
   broadcast(message: unknown): void {
     const index = this.broadcasts.length;
     // Throws now, and not when a host joins.
@@ -233,7 +238,8 @@ export class RemoteCrew implements PoolCrew {
         return this.printed(message);
       case 'leaving':
         host.phase = 'leaving';
-        return slots.retire(host);
+        slots.retire(host);
+        return slots.sick.review();
       case 'left':
         return this.registry?.end(host, undefined);
       case 'lost':
@@ -303,6 +309,7 @@ export class RemoteCrew implements PoolCrew {
     host.details = { ...host.details, held: 0, oldestMs: 0 };
     if (reason !== undefined) this.lostWorkers++;
     this.slots.hostGone(host, reason);
+    this.slots.sick.hostGone(host);
     host.report();
     if (!this.isParting) {
       this.leader.journal?.hostGone(host.hostId);

@@ -20,6 +20,8 @@ export class RemoteHost {
   member: MemberHandle | undefined;
   phase: 'serving' | 'leaving' | 'stopping' | 'stopped' | 'lost' = 'serving';
   hasFailed = false;
+  /** It seems sick, and gets no tasks for a while. */
+  isSetAside = false;
   /** See `Unreadable`. */
   innocent: readonly WorkerId[] = [];
   silentMs = 0;
@@ -52,7 +54,11 @@ export class RemoteHost {
 
   /** Whether one more task would begin at once. */
   get hasRoom(): boolean {
-    return this.phase === 'serving' && !this.isOverdue && this.idle.size > 0 && this.busy.size < this.room;
+    return this.takesTasks && this.idle.size > 0 && this.busy.size < this.room;
+  }
+
+  get takesTasks(): boolean {
+    return this.phase === 'serving' && !this.isOverdue && !this.isSetAside;
   }
 
   get state(): MemberState {

@@ -1,16 +1,20 @@
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type { DownFrame, TasksFrame } from '../../../base/wire/worker-frames.js';
-import { type Dispatcher, type Loss, type PoolEngine, serves, taskOf } from '../../../pool/extension.js';
+import { type Dispatcher, failuresOf, type Loss, type PoolEngine, serves, taskOf } from '../../../pool/extension.js';
 import type { Answer, SlotLost } from '../protocol/messages.js';
 import { batchMessage, LOST_WITH_HOST } from './batch-message.js';
 import type { JournalPort } from './journal-port.js';
 import type { RemoteHost } from './remote-host.js';
+import { SickHosts } from './sick-hosts.js';
 import { SlotPlacement } from './slot-placement.js';
 import { TransitMeter } from './transit-meter.js';
 
 /** So many hosts may be lost before a task that is next on them has begun. Then it is to blame: they cannot receive it. */
 const MAX_FAILED_DELIVERIES = 3;
+
+/** Hosts answer an invitation within about this time of each other, in ms. Retries wait for them. */
+const JOINING_MS = 200;
 
 /** The leases of a lost slot that become suspects, and those that only lose an attempt. */
 interface Blame {
@@ -22,8 +26,11 @@ interface Blame {
 export class RemoteSlots {
   readonly placement: SlotPlacement = new SlotPlacement({
     fits: (slot, host) => this.fits(slot, host),
-    relabel: (worker, { details: { labels } }) => this.dispatcher.apply({ type: 'worker-relabelled', worker, labels }),
+    hasFailedOn: (slot, { name }) =>
+      this.held(slot).some(([, task]) => failuresOf(task).some(({ host }) => host === name)),
+    relabel: (slot, host) => this.relabel(slot, host, false),
   });
+  readonly sick: SickHosts;
   private readonly transit = new TransitMeter();
   private readonly engine: PoolEngine;
   private readonly dispatcher: Dispatcher;
@@ -44,17 +51,25 @@ export class RemoteSlots {
     this.journal = journal;
     this.now = now;
     engine.stages.observers.hostOf = (slot) => this.placement.hostOf(slot)?.name;
+    this.sick = new SickHosts(engine, now, {
+      hostOf: (slot) => this.placement.hostOf(slot),
+      retire: (host) => this.retire(host),
+      resume: (host) => this.resume(host),
+    });
   }
 
   add(host: RemoteHost, count: number): void {
     const { dispatcher, placement } = this;
     dispatcher.together(() => {
       this.resize(count);
+      if (this.sick.hosts.size === 0) dispatcher.record({ type: 'workers-expected', until: this.now() + JOINING_MS });
+      this.sick.hosts.add(host);
       for (let made = 0; made < count; made++) {
         const worker = placement.add(host);
         this.engine.stages.observers.workerReady(worker);
-        dispatcher.apply({ type: 'worker-ready', worker, labels: host.details.labels });
+        dispatcher.apply({ type: 'worker-ready', worker, labels: host.details.labels, host: host.name });
       }
+      if (host.isSetAside) this.retire(host);
     });
   }
 
@@ -99,6 +114,7 @@ export class RemoteSlots {
     const { slot } = answer;
     // The answer to a request for tasks may come after an idle slot has moved to another host.
     if (!this.placement.hostOf(slot)) return;
+    this.sick.answered(host, slot, answer.worker);
     if (answer.type === 'timed-out')
       this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now(), host.name);
     else if (answer.type === 'begun') this.awaitingHost.delete(slot);
@@ -145,6 +161,17 @@ export class RemoteSlots {
     );
   }
 
+  private resume(host: RemoteHost): void {
+    this.placement.changed(host);
+    this.dispatcher.together(() => {
+      for (const slot of host.slots) this.relabel(slot, host, true);
+    });
+  }
+
+  private relabel(worker: WorkerId, { name, details: { labels } }: RemoteHost, resumes: boolean): void {
+    this.dispatcher.apply({ type: 'worker-relabelled', worker, labels, host: name, resumes });
+  }
+
   /** A host that had begun nothing may have died of the first task that was sent to it, for example for lack of memory. */
   private countFailedDelivery(host: RemoteHost): void {
     const suspects = [...host.busy].filter((slot) => !host.innocent.includes(slot));
@@ -184,6 +211,7 @@ export class RemoteSlots {
       for (const worker of slots) {
         this.placement.remove(worker);
         this.inHand.delete(worker);
+        this.sick.slotGone(worker);
         if (loss) {
           observers.workerLost(worker, loss);
           const onHost = { ...loss, host: host.name };
@@ -207,7 +235,7 @@ export class RemoteSlots {
       const leases = tasks.map((_, at) => frame.first + at);
       return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries.waitMs });
     }
-    const message = batchMessage(state, slot, frame, tasks, entries);
+    const message = batchMessage(state, slot, frame, tasks, entries, this.sick.failedOn(host, tasks));
     host.channel.send(message);
     if (message.alone === 'host') this.awaitingHost.add(slot);
     else this.awaitingHost.delete(slot);

@@ -6,7 +6,9 @@ import type { RemoteHost } from './remote-host.js';
 export interface SlotLabels {
   /** Whether a host has the labels that the tasks of a slot ask for. */
   fits(slot: WorkerId, host: RemoteHost): boolean;
-  /** The slot has moved to a host with other labels. */
+  /** Whether a task of the slot has failed on the host. */
+  hasFailedOn(slot: WorkerId, host: RemoteHost): boolean;
+  /** The slot has moved to another host. */
   relabel(slot: WorkerId, host: RemoteHost): void;
 }
 
@@ -49,13 +51,12 @@ export class SlotPlacement {
   /** Returns the host that is to get the next tasks of a slot. */
   choose(slot: WorkerId): RemoteHost | undefined {
     const host = this.hostOfSlot.get(slot);
-    if (!host?.idle.has(slot) || host.hasRoom || host.phase !== 'serving') return host;
+    if (!host?.idle.has(slot) || host.hasRoom || host.phase !== 'serving' || host.isSetAside) return host;
     const better = this.alternativeTo(host, [slot]);
     if (!better) return host;
     const other = better.idle.first as WorkerId;
     this.put(slot, better);
     this.put(other, host);
-    if (areAlike(host, better)) return better;
     this.labels.relabel(slot, better);
     this.labels.relabel(other, host);
     return better;
@@ -99,6 +100,8 @@ export class SlotPlacement {
   private alternativeTo(from: RemoteHost, slots: Iterable<WorkerId>): RemoteHost | undefined {
     const { labels } = this;
     for (const host of this.withRoom) {
+      if (labels.hasFailedOn(host.idle.first as WorkerId, from)) continue;
+      if ([...slots].some((slot) => labels.hasFailedOn(slot, host))) continue;
       if (areAlike(host, from)) return host;
       if (labels.fits(host.idle.first as WorkerId, from) && [...slots].every((slot) => labels.fits(slot, host)))
         return host;

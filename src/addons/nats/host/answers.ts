@@ -50,7 +50,7 @@ export const resultsOf = ({ message, emitting }: Batch, position: number): numbe
 
 export function sendFrame({ slot, arrivedAt }: Batch, frame: UpFrame, about?: About): void {
   const heldMs = (slot.worker?.lastAnswerAt ?? arrivedAt) - arrivedAt;
-  slot.tenant.send({ type: 'frame', slot: slot.id, frame, about, heldMs });
+  slot.tenant.send({ type: 'frame', slot: slot.id, frame, about, heldMs, worker: slot.lastWorker });
 }
 
 /** Sends the outcomes of a span to their controller. A result that cannot travel fails its own task, and no other. */

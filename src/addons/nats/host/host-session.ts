@@ -228,6 +228,7 @@ export class HostSession implements Tenant {
       for (const slot of [...this.waiting].slice(-message.count)) relay.revoke(slot, Number.POSITIVE_INFINITY);
       return;
     }
+    if (message.type === 'recycle') return this.host.crew.crew.recycle(message.worker);
     if (message.type === 'forget') return void this.slots.delete(message.slot);
     const slot = this.slots.get(message.slot) ?? newSlot(message.slot, this);
     this.slots.set(slot.id, slot);

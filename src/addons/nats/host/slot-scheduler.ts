@@ -1,5 +1,6 @@
 import { SmallSet } from '../../../base/collections/small-set.js';
 import type { WorkerId } from '../../../base/contract/task.js';
+import { RETRY_PATIENCE_MS } from '../../../pool/extension.js';
 import type { Batch, HostWorker, Slot, Tenant } from './host-model.js';
 
 /** A free worker is kept for a controller for at most this time, and this share of the turn that would begin instead. */
@@ -13,6 +14,8 @@ export interface SlotSchedulerConfig {
   readonly concurrency: number;
   readonly slots: number;
   now(): number;
+  /** Whether a worker is on its way. */
+  isStarting(): boolean;
   /** Has `assign` called at that time. */
   assignAt(at: number): void;
   /** Hands a batch to a worker. */
@@ -60,7 +63,14 @@ export class SlotScheduler {
     include(this.contenders, tenant, tenant.waiting.size > 0);
     // A slot keeps its worker for further batches only while nobody else wants one.
     const [next] = queued;
-    if (next?.mayStart && slot.worker && takesTasks(slot.worker) && !this.isContended) this.start(slot, slot.worker);
+    if (
+      next?.mayStart &&
+      slot.worker &&
+      takesTasks(slot.worker) &&
+      !this.isContended &&
+      !this.avoided(next)?.includes(slot.worker.id)
+    )
+      this.start(slot, slot.worker);
   }
 
   /** Gives a slot to another tenant. */
@@ -76,7 +86,7 @@ export class SlotScheduler {
   assign(): void {
     while (this.isContended && !this.exclusive && this.bound < this.config.slots) {
       const tenant = this.nextTenant();
-      const slot = tenant.waiting.first as Slot;
+      const slot = this.nextSlot(tenant);
       const batch = slot.queued[0] as Batch;
       const { alone } = batch.message;
       const worker = alone === 'host' && this.bound > 0 ? undefined : this.workerFor(slot, alone !== undefined);
@@ -161,12 +171,31 @@ export class SlotScheduler {
     return best;
   }
 
+  /** Returns the slot that has waited longest. Others pass retries that wait for a certain worker. */
+  private nextSlot({ waiting }: Tenant): Slot {
+    const first = waiting.first as Slot;
+    if (!first.queued[0]?.message.avoids) return first;
+    return [...waiting].find((slot) => !this.avoided(slot.queued[0] as Batch) || this.workerFor(slot, false)) ?? first;
+  }
+
+  /** Returns the workers that a batch must not have now: its tasks have failed there, and it can still wait for another. */
+  private avoided({ message: { avoids }, arrivedAt }: Batch): readonly WorkerId[] | undefined {
+    const { config, workers } = this;
+    if (!avoids || config.now() >= arrivedAt + RETRY_PATIENCE_MS) return undefined;
+    const hasOther = [...workers.values()].some(({ id, isRetiring }) => !isRetiring && !avoids.includes(id));
+    if (!hasOther && !config.isStarting()) return undefined;
+    config.assignAt(arrivedAt + RETRY_PATIENCE_MS);
+    return avoids;
+  }
+
   /** Returns the least loaded worker with room. The one that the slot had before wins a tie, for the sake of `affinity`. */
-  private workerFor({ lastWorker }: Slot, mustBeIdle: boolean): HostWorker | undefined {
+  private workerFor({ lastWorker, queued }: Slot, mustBeIdle: boolean): HostWorker | undefined {
+    const avoided = this.avoided(queued[0] as Batch);
     let best: HostWorker | undefined;
     let load = mustBeIdle ? 1 : this.config.concurrency;
     for (const worker of this.workers.values()) {
       const { size } = worker.slots;
+      if (avoided?.includes(worker.id)) continue;
       if (!takesTasks(worker) || !(size < load || (best && size === load && worker.id === lastWorker))) continue;
       best = worker;
       load = size;

@@ -68,6 +68,7 @@ export class TaskRelay {
     this.scheduler = new SlotScheduler({
       ...config,
       now,
+      isStarting: () => config.crew.isStarting,
       assignAt: (at) => this.wakeUp.arm(at),
       start: (batch, worker) => this.start(batch, worker),
     });
@@ -293,7 +294,15 @@ export class TaskRelay {
     const timeout = timeoutAt(batch, at) ?? 0;
     const about = this.config.hasWindows() && batch.open > 1 ? undefined : aboutOf(batch, at, 1);
     this.config.logs?.finishLines(worker.id, lease, 1);
-    slot.tenant.send({ type: 'timed-out', slot: slot.id, lease: frame.first + at, ranMs, timeout, about });
+    slot.tenant.send({
+      type: 'timed-out',
+      slot: slot.id,
+      lease: frame.first + at,
+      ranMs,
+      timeout,
+      about,
+      worker: worker.id,
+    });
     const task = { index: itemAt(frame.ids, at), attempts: (frame.attempts?.[at] ?? 1) - 1, timeout } as Task;
     this.abortStarted(batch, [at], encodeError(timeoutError(task)), slot.tenant.terms.grace);
   }

@@ -103,6 +103,8 @@ export interface BatchMessage {
   readonly timeouts: { readonly shortest: number; readonly each: readonly number[] | undefined } | undefined;
   /** What the task must have for itself, because it may crash it. */
   readonly alone: 'worker' | 'host' | undefined;
+  /** Workers of this host on which some of the tasks have failed. */
+  readonly avoids?: readonly WorkerId[] | undefined;
   readonly hasKeys: boolean;
   /** Only in a stored run. */
   readonly names: TaskNames | undefined;
@@ -123,6 +125,8 @@ export type DownMessage =
   | BroadcastMessage
   /** Asks for the tasks of up to `count` slots that wait for a worker, because another host has room. */
   | { readonly type: 'yield'; readonly count: number }
+  /** A worker of the host is sick, and is to be replaced. */
+  | { readonly type: 'recycle'; readonly worker: WorkerId }
   /** Nothing more will come for a slot that was lost. */
   | { readonly type: 'forget'; readonly slot: WorkerId };
 
@@ -145,6 +149,8 @@ export const INHERITED: WorkerId = 0;
 export type Answer = {
   readonly slot: WorkerId;
   readonly about: About | undefined;
+  /** Id of the worker on its host. */
+  readonly worker?: WorkerId | undefined;
 } /** `heldMs` is the time since the tasks came to the host. */ & (
   | { readonly type: 'frame'; readonly frame: UpFrame; readonly heldMs?: number | undefined }
   | { readonly type: 'timed-out'; readonly lease: LeaseId; readonly ranMs: number; readonly timeout: number }

@@ -9,6 +9,7 @@ import { isPacked, type Packed } from '../../../base/serialization/value-format.
 import { ValueWriter } from '../../../base/serialization/value-writer.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import { packDown, unpackDown } from '../../../base/wire/frame-codec.js';
+import type { WorkerInit } from '../../../base/wire/handshake.js';
 import { AnswerReader } from '../../../base/wire/outbox-reader.js';
 import {
   createLeaseBlock,
@@ -37,6 +38,7 @@ export interface InlineLinkConfig {
   /** Faults to inject, for all workers. Default: none. */
   readonly faults?: readonly LinkFault[] | undefined;
   readonly reportsMemory?: boolean | undefined;
+  readonly recycleOn?: WorkerInit['recycleOn'];
   readonly checkClones?: boolean | undefined;
 }
 
@@ -116,6 +118,7 @@ class InlineLink implements Link {
         shared,
         clockOrigin: 0,
         reportsMemory,
+        recycleOn: config.recycleOn,
         checkClones,
       },
       {

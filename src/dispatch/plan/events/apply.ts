@@ -86,15 +86,23 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
     case 'timed-out':
       return onTimeout(state, event, commands);
     case 'worker-ready': {
-      const worker = newWorkerLedger(event.worker, state.afterTasks, event.labels);
+      const worker = newWorkerLedger(event.worker, state.afterTasks, event.labels, event.host);
       state.workers.set(event.worker, worker);
       return markWorkerChanged(state, worker);
     }
     case 'worker-relabelled': {
       const worker = state.workers.get(event.worker);
-      if (worker) worker.labels = event.labels;
+      if (!worker) return;
       // A task may wait for one of these labels.
-      for (const feed of state.feeds.values()) markFeedChanged(state, feed);
+      if (worker.labels?.join() !== event.labels.join())
+        for (const feed of state.feeds.values()) markFeedChanged(state, feed);
+      worker.labels = event.labels;
+      worker.host = event.host;
+      if (event.resumes) {
+        worker.isRetiring = worker.isTerminating;
+        worker.accepting = !worker.isRetiring;
+        markWorkerChanged(state, worker);
+      }
       return;
     }
     case 'worker-retiring':

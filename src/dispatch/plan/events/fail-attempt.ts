@@ -6,6 +6,7 @@ import { settleKeys } from '../model/keys-of-abandoned-tasks.js';
 import type { OwnTask } from '../model/own-task.js';
 import type { Feed, PlanState } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
+import { countFailure } from '../model/worker-ledger.js';
 import { settleCharge } from '../rules/fairness.js';
 
 /** Adds a failed attempt to the history of its task. The caller decides what happens to the task. */
@@ -17,6 +18,8 @@ export function recordFailure(
 ): FailedAttempt {
   settleCharge(state, feed, 1, failure.ranMs);
   releaseResultCredit(feed, task);
+  const worker = state.workers.get(failure.workerId);
+  if (worker) countFailure(worker, task, state.now);
   task.attempts++;
   const last = { attempt: task.attempts, ...failure, ...(host !== undefined && { host }) };
   task.history = [...(task.history ?? []), last];

@@ -1,11 +1,11 @@
-import type { Task } from '../../../base/contract/task.js';
+import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { BrokenRule, Command, FailedAnswer, PlanEvent } from '../model/events-and-commands.js';
 import { refundTasks, resetBusyEstimate, settleLeases } from '../model/leases.js';
-import type { Feed, PlanState } from '../model/plan-state.js';
+import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { recordResults } from '../model/result-bytes.js';
-import { releaseResultCredit } from '../model/result-room.js';
+import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
 import { recordServiceTime } from '../model/task-cost.js';
 import { settleCharge } from '../rules/fairness.js';
 import { postpone } from '../rules/rests.js';
@@ -63,10 +63,14 @@ function settleOther(state: PlanState, event: Answered, task: Task, other: Other
   } else if ('error' in other) {
     const failure = { error: other.error, workerId: event.worker, ranMs, host: event.host };
     if (other.restMs !== undefined) return postpone(state, feed, task, failure, other.restMs, commands);
-    failAttempt(state, feed, task, failure, other.retryAfterMs, commands);
+    const mayRerun = other.isExcused && (task.maxAttempts ?? feed.maxAttempts) > 1 && !cannotRerun(feed, task);
+    if (!mayRerun) return failAttempt(state, feed, task, failure, other.retryAfterMs, commands);
+    settleCharge(state, feed, 1, ranMs);
+    releaseResultCredit(feed, task);
+    feed.queue.putBack([task]);
   } else {
     feed.queue.settled([task]);
-    recordDone(state, feed, [task], ranMs);
+    recordDone(state, feed, [task], ranMs, event.worker);
     commands.push({ type: 'ended', feed: feed.id, task });
   }
 }
@@ -97,7 +101,7 @@ function deliver(
       const results = isWholeAnswer ? values : values.slice(start, end);
       recordResults(feed, done, results);
       feed.queue.settled(done);
-      recordDone(state, feed, done, times ? sum(times, start, end) : mean * (end - start));
+      recordDone(state, feed, done, times ? sum(times, start, end) : mean * (end - start), event.worker);
       commands.push({
         type: 'deliver',
         feed: feed.id,
@@ -111,7 +115,10 @@ function deliver(
   }
 }
 
-function recordDone(state: PlanState, feed: Feed, done: readonly Task[], ranMs: number): void {
+function recordDone(state: PlanState, feed: Feed, done: readonly Task[], ranMs: number, by: WorkerId): void {
+  const worker = state.workers.get(by) as WorkerLedger;
+  worker.isSound = true;
+  worker.failures = 0;
   settleCharge(state, feed, done.length, ranMs);
   feed.done += done.length;
   advanceHead(feed, done);

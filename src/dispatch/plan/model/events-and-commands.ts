@@ -12,6 +12,8 @@ export interface FailedAnswer {
   /** Position of the error among the values of the answer. */
   readonly position: number;
   readonly error: Error;
+  /** Another task had spoiled the worker. */
+  readonly isExcused?: true | undefined;
   /** Milliseconds until the next attempt; undefined if there is none. */
   readonly retryAfterMs: number | undefined;
   /** Set if the solver threw a `RetryAfterError`: its milliseconds. The retry rule was not asked then. */
@@ -107,7 +109,12 @@ export type PlanEvent =
   /** Tasks of the feed wait for their consumer, and others find no worker. */
   | { readonly type: 'holds-pool'; readonly feed: FeedId }
   | { readonly type: 'retries-due'; readonly tasks: readonly Task[] }
-  | { readonly type: 'worker-ready'; readonly worker: WorkerId; readonly labels?: readonly string[] | undefined }
+  | {
+      readonly type: 'worker-ready';
+      readonly worker: WorkerId;
+      readonly labels?: readonly string[] | undefined;
+      readonly host?: string;
+    }
   | {
       readonly type: 'answered';
       readonly worker: WorkerId;
@@ -164,8 +171,14 @@ export type PlanEvent =
       readonly at: number;
       readonly host?: string | undefined;
     }
-  /** The worker stands for a slot of another host now. */
-  | { readonly type: 'worker-relabelled'; readonly worker: WorkerId; readonly labels: readonly string[] }
+  /** The worker stands for a slot of another host now, or of one that is no longer set aside: then it `resumes`. */
+  | {
+      readonly type: 'worker-relabelled';
+      readonly worker: WorkerId;
+      readonly labels: readonly string[];
+      readonly host?: string;
+      readonly resumes?: boolean;
+    }
   /** The worker gets no new tasks and stops once it has finished the ones it holds. */
   | { readonly type: 'worker-retiring'; readonly worker: WorkerId }
   /** The worker did not start or give up a task in time and is being terminated by force. */
@@ -195,6 +208,8 @@ export type PlanNote =
       readonly copyingMs: number;
       readonly at: number;
     }
+  /** More workers are on their way, until this time at the latest. */
+  | { readonly type: 'workers-expected'; readonly until: number }
   /** Like `consumed`, for a feed in which no task waits for room: see `hasAmpleRoom`. */
   | { readonly type: 'consumed-at-once'; readonly feed: FeedId; readonly count: number };
 
@@ -248,6 +263,8 @@ export type Command =
   | { readonly type: 'fail'; readonly feed: FeedId; readonly task: Task; readonly last: FailedAttempt }
   /** End the stream with an error, after the outcomes that came before. */
   | { readonly type: 'fatal'; readonly feed: FeedId; readonly error: unknown }
+  /** Many tasks in a row have failed on the worker, and no other is free to try them. */
+  | { readonly type: 'sick'; readonly worker: WorkerId; readonly error: unknown }
   /** A policy cannot go on. */
   | { readonly type: 'fail-pool'; readonly error: unknown }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }

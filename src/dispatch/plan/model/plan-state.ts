@@ -85,6 +85,12 @@ export interface PlanState extends Lane {
   readonly overloadedWorkers: SortedIds;
   /** Workers from which tasks are being taken back. */
   readonly revokingWorkers: Set<WorkerId>;
+  /** Retries that wait for a better worker than `worker`, in one line for each worker and label. They are in `waitingRetry`. */
+  readonly avoiding: Map<string, { readonly worker: WorkerId; readonly tasks: Set<Task> }>;
+  /** The task that is being taken from its queue only to wait there. */
+  passedOver: Task | undefined;
+  /** Until this time, workers may be starting. */
+  expectsWorkersUntil: number;
   readonly totals: RunningTotals;
   /** Ordered feeds with in-flight tasks that have sent partial results. */
   readonly emittingOrderedFeeds: Set<FeedId>;
@@ -155,6 +161,9 @@ export function newPlanState(config: PlanConfig): PlanState {
     workersByLoad: new SortedIds(),
     overloadedWorkers: new SortedIds(),
     revokingWorkers: new Set(),
+    avoiding: new Map(),
+    passedOver: undefined,
+    expectsWorkersUntil: 0,
     totals: { queued: 0, ready: 0, inFlight: 0, unsettled: 0, unanswered: 0, abandoned: 0, busy: 0, free: 0 },
     emittingOrderedFeeds: new Set(),
     restingFeeds: new Set(),

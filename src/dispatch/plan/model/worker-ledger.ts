@@ -5,6 +5,8 @@ import type { OwnTask } from './own-task.js';
 export interface WorkerLedger {
   readonly id: WorkerId;
   labels: readonly string[] | undefined;
+  /** Name of its host, if it is on another machine. */
+  host: string | undefined;
   /**
    * Leases that are not answered, in order. `openLeases[i]` is lease `firstOpenLease + i`; an entry is undefined once
    * answered.
@@ -23,6 +25,14 @@ export interface WorkerLedger {
   tasksToUnlock: Task[];
   /** Time of the last answer, in ms of the pool's clock. */
   lastAnswerAt: number;
+  /** When it last got tasks while it had none. */
+  busySince: number;
+  /** Its last attempt has succeeded. */
+  isSound: boolean;
+  /** Number of failed attempts in a row. */
+  failures: number;
+  /** Time of the first of them, or of the last one of a task that had failed here before. */
+  failingSince: number;
   /** Estimated time at which the worker has finished its tasks, in ms of the pool's clock. */
   busyUntil: number;
   /** What the last task given to the worker added to `busyUntil`, in ms. */
@@ -65,15 +75,28 @@ export interface Abandonment {
 export const ABANDONED = 'abandoned';
 export type Abandoned = typeof ABANDONED;
 
+/** Returns where a task has failed, alone or in a window, the earliest first. */
+export const failuresOf = ({ history = [], failedWindows }: Task): NonNullable<Task['failedWindows']> =>
+  failedWindows ? [...failedWindows, ...history] : history;
+
+/** Counts a failure against a worker, before it is recorded in the task. */
+export function countFailure(worker: WorkerLedger, task: Task, now: number): void {
+  worker.isSound = false;
+  if (worker.failures++ === 0 || failuresOf(task).some(({ workerId }) => workerId === worker.id))
+    worker.failingSince = now;
+}
+
 /** Creates the ledger of a worker that has just become ready. */
 export function newWorkerLedger(
   id: WorkerId,
   remainingTasks: number = Number.POSITIVE_INFINITY,
   labels?: readonly string[],
+  host?: string,
 ): WorkerLedger {
   return {
     id,
     labels,
+    host,
     openLeases: [],
     firstOpenLease: 0,
     unanswered: 0,
@@ -82,6 +105,10 @@ export function newWorkerLedger(
     leasesHoldingKeys: new Map(),
     tasksToUnlock: [],
     lastAnswerAt: 0,
+    busySince: 0,
+    isSound: false,
+    failures: 0,
+    failingSince: 0,
     busyUntil: 0,
     lastTaskMs: 0,
     pendingRevocations: 0,

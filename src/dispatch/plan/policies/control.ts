@@ -16,11 +16,13 @@ import { nextAllowedAt, recordAssigned, remainingByRate } from '../model/rate-li
 import { resultRoom } from '../model/result-room.js';
 import { updateWorkerTotals } from '../model/running-totals.js';
 import type { FeedView, WorkerView } from '../model/view.js';
+import { countFailure } from '../model/worker-ledger.js';
 import { recordFeedWorker } from '../rules/assign.js';
 import { mostUrgent } from '../rules/call-priority.js';
 import { chargeEstimate, nextFeed, settleCharge, updateRanking } from '../rules/fairness.js';
 import { preemptTask } from '../rules/preempt-for-ordered-head.js';
 import { dueAt } from '../rules/rests.js';
+import { avoids, takerOf, waitForOther } from '../rules/retry-elsewhere.js';
 import { allowance, parks, reportLeased } from './ask-policies.js';
 import { wantedTasks } from './joint-leases.js';
 import type { AssignControl, JointLease } from './policy.js';
@@ -48,7 +50,7 @@ export class Control implements AssignControl {
   }
 
   parks(task: Task): boolean {
-    return parks(this.state, task);
+    return task === this.state.passedOver || parks(this.state, task);
   }
 
   settle(task: OwnTask, outcome: SharedOutcome): void {
@@ -126,6 +128,19 @@ export class Control implements AssignControl {
     return allowance(this.state, worker);
   }
 
+  steer(offered: WorkerView, tasks: readonly Task[]): WorkerView | undefined {
+    const { state } = this;
+    const retry = tasks.find((task) => avoids(state, task, offered as WorkerLedger));
+    if (!retry) return offered;
+    const worker = takerOf(state, retry) ?? (offered as WorkerLedger);
+    const avoiding = tasks.filter((task) => avoids(state, task, worker));
+    for (const task of avoiding) {
+      state.feeds.get(task.feed)?.queue.remove(task);
+      waitForOther(state, task, worker);
+    }
+    return avoiding.length === 0 ? worker : undefined;
+  }
+
   lease(id: WorkerId, tasks: readonly Task[]): JointLease {
     const { state } = this;
     const worker = state.workers.get(id) as WorkerLedger;
@@ -138,6 +153,7 @@ export class Control implements AssignControl {
     }
     if (state.rateLimiter) recordAssigned(state.rateLimiter, tasks.length, state.now);
     const { feed, suspect } = tasks[0] as Task;
+    if (worker.unanswered === 0) worker.busySince = state.now;
     const first = assignLeases(worker, tasks);
     reportLeased(state, worker, first, tasks);
     recordLeases(worker, first, tasks);
@@ -170,6 +186,10 @@ export class Control implements AssignControl {
       if (event.ranMs === undefined) refundTasks(worker, leases.length);
       else worker.lastAnswerAt = state.now;
     }
+    const retried: OwnTask[] = tasks.filter((task) => event.retries?.has(task));
+    if (retried[0]) countFailure(worker, retried[0], state.now);
+    for (const task of retried)
+      task.failedWindows = [...(task.failedWindows ?? []), { workerId: worker.id, host: worker.host }];
     for (const task of tasks) {
       const feed = changeFeed(state, task.feed) as Feed;
       settleCharge(state, feed, 1, (event.ranMs ?? 0) / tasks.length);

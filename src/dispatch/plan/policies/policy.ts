@@ -107,6 +107,11 @@ export interface AssignControl extends PlanControl {
   findWorker(label: string | undefined, fits: (worker: WorkerView) => boolean): WorkerView | undefined;
   /** Returns the least that the policies allow. */
   allowance(worker: WorkerView): number;
+  /**
+   * Returns the free worker for these tasks: the offered one, unless a retry avoids it. Returns undefined if it has
+   * removed retries from their queues, which wait for another worker.
+   */
+  steer(offered: WorkerView, tasks: readonly Task[]): WorkerView | undefined;
   /** Removes tasks from their queues and hands them to a worker. */
   lease(worker: WorkerId, tasks: readonly Task[]): JointLease;
   /** Returns the tasks of a joint lease that were not cancelled. */

@@ -15,6 +15,7 @@ import { coalesceSmallBatches } from './coalesce-small-batches.js';
 import { chargeEstimate, nextFeed, updateRanking } from './fairness.js';
 import { hasReadyFeed, hasReadyTask, nextReadyTask, workersBelow } from './ready-tasks.js';
 import { grantResultCredit } from './result-credit.js';
+import { avoids, takerOf, waitForOther } from './retry-elsewhere.js';
 
 /**
  * Hands out queued tasks: first to idle workers, then to workers with a free slot. So no task waits behind another
@@ -35,7 +36,8 @@ export function assign(state: PlanState, commands: Command[]): number | undefine
 /** Sends workers one batch ahead, which waits behind the tasks they hold. */
 export function prefetch(state: PlanState, commands: Command[]): void {
   // With a rate limit, tasks must start at once, because the time at which they are handed out is what counts.
-  if (state.paused || state.rateLimiter || !anyQueued(state)) return;
+  // And a retry that waits for a worker would never find one free.
+  if (state.paused || state.rateLimiter || state.avoiding.size > 0 || !anyQueued(state)) return;
   assignByLoad(state, state.concurrency, Number.POSITIVE_INFINITY, commands);
 }
 
@@ -87,13 +89,36 @@ export function isRateLimited(state: PlanState): boolean {
  * cannot send tasks ahead, no other feed may do so either: its next task needs an idle worker.
  */
 function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]): Round {
-  const allowed = remainingByRate(state.rateLimiter);
-  const feed = allowed > 0 ? feedFor(state, worker) : undefined;
+  const feed = remainingByRate(state.rateLimiter) > 0 ? feedFor(state, worker) : undefined;
   const head = feed && nextReadyTask(feed, resultRoom(feed));
   if (!feed || !head) return 'stop';
   const inOrder = activeOrder(feed) !== undefined;
   // Room is reserved for the head of an ordered feed.
   const room = inOrder ? (isHead(feed, head) ? 1 : resultRoomBehindHead(feed)) : resultRoom(feed);
+  if (!head.history || !avoids(state, head, worker)) return handOut(state, feed, head, room, worker, commands);
+  if (worker.unanswered >= state.concurrency) return 'next';
+  const taker = takerOf(state, head);
+  if (taker) {
+    const before = commands.length;
+    const round = handOut(state, feed, head, room, taker, commands);
+    return commands.length > before ? 'again' : round;
+  }
+  state.passedOver = head;
+  waitForOther(state, feed.queue.take(1, room)[0] as Task, worker);
+  state.passedOver = undefined;
+  return 'again';
+}
+
+/** Gives a worker the next tasks of a feed, from `head` on, if it may have them. */
+function handOut(
+  state: PlanState,
+  feed: Feed,
+  head: Task,
+  room: number,
+  worker: WorkerLedger,
+  commands: Command[],
+): Round {
+  const allowed = remainingByRate(state.rateLimiter);
   const { suspect } = head;
   // A suspect needs an idle worker, and all workers that follow are at least as busy.
   if (suspect && worker.unanswered > 0) return 'stop';
@@ -105,18 +130,27 @@ function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]
   const limit = Math.min(feed.movingTasks ? 1 : allowed, feed.isMultiResult ? room : allowed);
   const count = suspect ? 1 : Math.min(limit, admitted, batchFor(state, feed, worker), worker.remainingTasks);
   if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered) ? 'next' : 'stop';
-  lease(state, feed, worker, feed.queue.take(count, room), commands);
-  return 'next';
+  const tasks = feed.queue.take(count, room);
+  const end = feed.retried > 0 ? tasks.findIndex((task, at) => at > 0 && avoids(state, task, worker)) : -1;
+  if (end > 0) feed.queue.putBack(tasks.splice(end));
+  lease(state, feed, worker, tasks, commands);
+  return end > 0 ? 'again' : 'next';
 }
 
 /** Lets the queue of a feed choose a task and a free worker. If it passes, other feeds get the workers. */
-function assignChosen(state: PlanState, feed: Feed, { suspect }: Task, room: number, commands: Command[]): Round {
-  const free = workersBelow(state, feed.lane, suspect ? 1 : state.concurrency);
+function assignChosen(state: PlanState, feed: Feed, head: Task, room: number, commands: Command[]): Round {
+  let free = workersBelow(state, feed.lane, head.suspect ? 1 : state.concurrency);
+  if (head.history) free = free.filter((worker) => !avoids(state, head, worker));
   if (free.length === 0) return 'stop';
   // If ordered tasks give several results, those that overtake the head keep their workers until it has run.
   const taken = feed.queue.takeFor?.(free, room, activeOrder(feed) !== undefined);
-  if (taken) lease(state, feed, state.workers.get(taken[1]) as WorkerLedger, [taken[0]], commands);
-  else markFeedChanged(state, feed);
+  markFeedChanged(state, feed);
+  if (!taken) return 'again';
+  const [task, id] = taken;
+  const chosen = state.workers.get(id) as WorkerLedger;
+  const worker = avoids(state, task, chosen) ? takerOf(state, task) : chosen;
+  if (worker) lease(state, feed, worker, [task], commands);
+  else waitForOther(state, task, chosen);
   return 'again';
 }
 
@@ -137,6 +171,7 @@ function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readon
   recordFeedWorker(state, feed, worker);
   if (state.rateLimiter) recordAssigned(state.rateLimiter, tasks.length, state.now);
   const wasFree = worker.unanswered < state.concurrency;
+  if (worker.unanswered === 0) worker.busySince = state.now;
   const first = assignLeases(worker, tasks);
   reportLeased(state, worker, first, tasks);
   if (wasFree && worker.unanswered >= state.concurrency) state.totals.free--;

@@ -15,6 +15,7 @@ import { hasAbandoned } from '../model/running-totals.js';
 import { settleCharge } from './fairness.js';
 import { nextReadyTask, workersBelow } from './ready-tasks.js';
 import { distributeLeftoverCredit } from './result-credit.js';
+import { avoids, takerOf, waitingHead } from './retry-elsewhere.js';
 
 /**
  * Makes room in a worker for the head of an ordered feed; without a slot, the tasks that wait for the head would wait
@@ -74,6 +75,9 @@ function victimForRunningHead(state: PlanState, feed: Feed): Task | undefined {
  * worker. Nothing else is handed out until the suspect is.
  */
 function victimForQueuedHead(state: PlanState, feed: Feed): Task | undefined {
+  const retry = waitingHead(state, feed);
+  if (retry && !takerOf(state, retry))
+    return findVictim(state, (each) => each.accepting && serves(each, feed.lane) && !avoids(state, retry, each));
   const next = nextReadyTask(feed, resultRoom(feed));
   if (!next || !isHead(feed, next)) return undefined;
   return hasSlotFor(state, feed, next) && !isBlockedBySuspect(state, feed)

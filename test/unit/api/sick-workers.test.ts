@@ -1,0 +1,248 @@
+import { type DeadLetter, openPool, type Pool, type PoolOptions, type SolveOptions, type TaskContext } from 'rearguard';
+import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { RetryAfterError } from 'rearguard/worker';
+import { lastValueFrom, toArray } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { pass, settled } from '../nats/fleet.js';
+
+type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
+
+declare const WebAssembly: { readonly RuntimeError: ErrorConstructor };
+
+const retry = { attempts: 3 };
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
+const fail = (error: unknown = new Error('no')): never => {
+  throw error;
+};
+let started = 0;
+let warnings: string[] = [];
+let pools: Pool<number, unknown>[] = [];
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  [started, warnings, pools] = [0, [], []];
+  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
+});
+
+afterEach(async () => {
+  try {
+    await settled(...pools.map((pool) => pool.terminate()));
+    expect(vi.getTimerCount()).toBe(0);
+  } finally {
+    vi.useRealTimers();
+    vi.restoreAllMocks();
+  }
+});
+
+function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => undefined): Pool<number, unknown> {
+  const hooks = { setup: () => ++started && setup() };
+  const worker = options.window
+    ? inlineBatchWorker((tasks: number[], context) => tasks.map(async (task) => solve(task, context)), hooks)
+    : inlineWorker(solve, hooks);
+  pools.push(openPool<number, unknown>(worker, options));
+  return pools.at(-1) as Pool<number, unknown>;
+}
+
+/** Solves the tasks from 0 up to `count`, and returns the results and the tasks that have failed. */
+async function solveAll(pool: Pool<number, unknown>, count: number, options: SolveOptions<number, unknown> = {}) {
+  const letters: DeadLetter<number>[] = [];
+  const deadLetters = { next: (letter: DeadLetter<number>) => void letters.push(letter) };
+  const [results] = await settled(lastValueFrom(pool.solve(range(count), { ...options, deadLetters }).pipe(toArray())));
+  expect(results).toHaveLength(count - letters.length);
+  return { results, letters, failed: letters.map(({ task }) => task) };
+}
+
+const firstIsSick =
+  (ms: number): Solver =>
+  (task, { workerId }) =>
+    workerId === 1 ? fail() : sleep(ms).then(() => task);
+
+const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>][] = [
+  ['batches', { batch: 8 }, {}],
+  ['order and keys', {}, { ordered: true, key: (task) => task % 7 }],
+  ['affinity', {}, { affinity: (task) => task % 5 }],
+  ['concurrency', { concurrency: 3 }, {}],
+  ['windows', { window: { size: 4 } }, {}],
+];
+
+describe('a sick worker', () => {
+  it.each<(typeof SHAPES)[number]>([
+    ...SHAPES,
+    ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
+    ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, perMs: 30 } } }],
+  ])('fails no task, and is replaced: %s', async (_, ofPool, ofStream) => {
+    const pool = open(firstIsSick(10), { size: 4, ...ofPool });
+    expect((await solveAll(pool, ofPool.window ? 120 : 60, { retry, ...ofStream })).failed).toEqual([]);
+    expect(started).toBe(5);
+    expect(warnings).toEqual([expect.stringMatching(/worker 1 is replaced.*Error: no/)]);
+  });
+
+  it('does not get a window again that it has failed as a whole', async () => {
+    const seen: number[] = [];
+    const worker = inlineBatchWorker((tasks: number[], { workerId }) => {
+      if (workerId === 1) fail(seen.push(...tasks));
+      return sleep(10).then(() => tasks);
+    });
+    const pool = openPool<number, unknown>(worker, { size: 3, window: { size: 4 } });
+    pools.push(pool);
+    expect((await solveAll(pool, 80, { retry })).failed).toEqual([]);
+    expect(seen).toEqual([...new Set(seen)]);
+    expect(warnings).toEqual([expect.stringContaining('worker 1 is replaced')]);
+  });
+
+  it('fails no task while the others have long ones', async () => {
+    expect((await solveAll(open(firstIsSick(8_000), { size: 4 }), 12, { retry })).failed).toEqual([]);
+  });
+
+  it('fails no head of an ordered stream while the others wait for it', async () => {
+    const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
+    const results$ = open(solve, { size: 3 }).solve(range(4), { retry, ordered: true, resultCapacity: 8 });
+    expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
+    expect(Date.now()).toBeLessThan(1_000);
+  });
+
+  it('fails no task while the others are starting', async () => {
+    const pool = open(firstIsSick(10), { size: 2 }, () => started > 1 && sleep(500));
+    expect((await solveAll(pool, 5, { retry })).failed).toEqual([]);
+  });
+});
+
+describe('a healthy worker', () => {
+  it('stays if tasks fail everywhere, each attempt on another worker', async () => {
+    const pool = open((task) => sleep(1 + (task % 5)).then(() => task < 40 && fail()), { size: 3 });
+    const { letters } = await solveAll(pool, 60, { retry });
+    expect(letters.map(({ history }) => new Set(history.map(({ workerId }) => workerId)).size)).toEqual(
+      new Array(40).fill(3),
+    );
+    expect(started).toBe(3);
+  });
+
+  it('stays if 3 of 10 attempts fail by chance', async () => {
+    let seed = 1;
+    const random = (): number => {
+      seed = (seed * 48_271) % 2_147_483_647;
+      return seed / 2_147_483_647;
+    };
+    await solveAll(
+      open(() => random() < 0.3 && fail(), { size: 4, batch: 1 }),
+      1_500,
+      { retry },
+    );
+    expect([started, warnings]).toEqual([4, []]);
+  });
+
+  it('stays if all tasks of one window fail', async () => {
+    const solve: Solver = (task, { workerId }) =>
+      workerId === 1 && task < 50 ? fail() : sleep(workerId === 1 ? 100 : 10);
+    expect((await solveAll(open(solve, { size: 2, window: { size: 50 } }), 150, { retry })).failed).toEqual([]);
+    expect(started).toBe(2);
+  });
+
+  it('stays if it asks to run tasks later', async () => {
+    const solve: Solver = (_, { workerId }) =>
+      workerId === 4 && Date.now() < 200 ? fail(new RetryAfterError(7)) : sleep(5);
+    const pool = open(solve, { size: 4, batch: 1 });
+    expect((await solveAll(pool, 90, { retry, key: (task) => task })).failed).toEqual([]);
+    expect(started).toBe(4);
+  });
+
+  it('stays after an outage of all', async () => {
+    const pool = open(() => Date.now() < 50 && fail(), { size: 4, batch: 20 });
+    expect((await solveAll(pool, 160, { retry: { ...retry, delay: 100 } })).failed).toEqual([]);
+    expect(started).toBe(4);
+  });
+
+  it('goes on with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
+    let failures = 1;
+    const pool = open((task) => (task === 0 ? sleep(60_000) : task === 1 && failures-- > 0 ? fail() : Date.now()), {
+      size: 2,
+    });
+    const long = pool.run(0);
+    expect(await settled(pool.run(1, { retry }), pool.run(2))).toEqual([
+      expect.closeTo(2_000, -2),
+      expect.closeTo(0, -2),
+    ]);
+    await pass(60_000);
+    await long;
+  });
+
+  it('gets a retry at once if it is the only one', async () => {
+    const { letters } = await solveAll(
+      open(() => fail(Date.now()), { size: 1 }),
+      20,
+      { retry },
+    );
+    expect(letters.map(({ error }) => error.cause)).toEqual(new Array(20).fill(expect.closeTo(0, -2)));
+    expect(started).toBe(1);
+  });
+});
+
+describe('a spoiled worker', () => {
+  /** Task 10 spoils its worker, on which every task then fails. */
+  function spoiledBy(spoil: (context: Parameters<Solver>[1]) => unknown): Solver {
+    const spoiled = new Set<number>();
+    return async (task, context) => {
+      await sleep(5);
+      if (spoiled.has(context.workerId)) fail();
+      if (task !== 10) return task;
+      spoiled.add(context.workerId);
+      return spoil(context);
+    };
+  }
+  const trap = () => fail(new WebAssembly.RuntimeError('unreachable'));
+
+  it.each(SHAPES)('fails only the task that has trapped: %s', async (_, ofPool, ofStream) => {
+    const { failed } = await solveAll(open(spoiledBy(trap), { size: 1, ...ofPool }), 30, ofStream);
+    expect([failed, started, warnings]).toEqual([[10], 2, []]);
+  });
+
+  it('fails only the generator that has trapped, and no result comes twice', async () => {
+    const solve = spoiledBy(trap);
+    const pool = open(
+      async function* (task, context) {
+        yield `${task}a`;
+        await solve(task, context);
+        yield `${task}b`;
+      },
+      { size: 1, concurrency: 3 },
+    );
+    const deadLetters = { next: vi.fn() };
+    const [results] = await settled(
+      lastValueFrom(pool.solve(range(15), { ordered: true, deadLetters }).pipe(toArray())),
+    );
+    expect(results).toEqual(range(15).flatMap((task) => (task === 10 ? '10a' : [`${task}a`, `${task}b`])));
+    expect(deadLetters.next).toHaveBeenCalledOnce();
+  });
+
+  it('does not repeat a task beside the trap that must not run twice', async () => {
+    const pool = open(spoiledBy(trap), { size: 1, concurrency: 2 });
+    expect((await solveAll(pool, 14, { maxAttempts: 1 })).failed).toEqual([10, 11]);
+  });
+
+  class LibraryError extends Error {}
+  class RuntimeError extends Error {}
+  it.each<[string, Parameters<typeof spoiledBy>[0], number[]]>([
+    ['recycleWorker', ({ recycleWorker }) => recycleWorker(), []],
+    ['recycleWorker and an error', ({ recycleWorker }) => fail(recycleWorker()), [10]],
+    ['a trap as a cause', () => fail(new Error('wrapped', { cause: new WebAssembly.RuntimeError() })), [10]],
+    ['a base class', () => fail(new (class Special extends LibraryError {})()), [10]],
+    ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
+    ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
+  ])('is made by %s', async (_, spoil, failed) => {
+    const pool = open(spoiledBy(spoil), { size: 1, batch: 8, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
+    expect((await solveAll(pool, 13)).failed).toEqual(failed);
+  });
+
+  it('is replaced while the worker before it still has a long task', async () => {
+    const pool = open((task) => (task === 0 ? sleep(60_000) : task === 3 ? Date.now() : trap()), {
+      size: 1,
+      concurrency: 2,
+    });
+    const long = pool.run(0);
+    for (const task of [1, 2]) await settled(pool.run(task));
+    expect(await settled(pool.run(3))).toEqual([expect.closeTo(0, -3)]);
+    await pass(60_000);
+    await long;
+  });
+});
