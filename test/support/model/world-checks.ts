@@ -55,6 +55,9 @@ function checkNobodyWaits({ plan, workers, script: { concurrency } }: World): vo
   );
   if (!free || plan.paused || plan.wakeAt !== undefined) return;
   if (crew.some(({ pendingRevocations, isTerminating }) => pendingRevocations > 0 && !isTerminating)) return;
+  // A rest may ask a worker again before it has answered. The ledger then counts only until the first answer.
+  if (workers.some(({ down }) => down.some(({ type }) => type === 'return'))) return;
+  if (workers.some(({ up }) => up.some(({ type }) => type === 'returned'))) return;
   for (const worker of workers) {
     const entries = plan.workers.get(worker.id);
     if (!entries || entries.isTerminating || entries.unanswered <= concurrency) continue;
