@@ -35,7 +35,7 @@ export function postWithTransfer(
     warnOnce(
       'REARGUARD_COPIED',
       () =>
-        `A buffer of ${copied.byteLength} bytes is copied, because it cannot be moved here: its memory has other users, as that of WebAssembly has. Without a transfer list, only the bytes of a view are copied.`,
+        `A buffer of ${copied.byteLength} bytes is copied, or the part that views cover, because it cannot be moved here: its memory has other users, as that of WebAssembly has. Take it off the transfer list.`,
     );
   }
 }

@@ -17,7 +17,7 @@ interface WithTransfer {
  *
  * @param value - the result or the task.
  * @param list - the objects to transfer: array buffers, ports or streams. Do not use them afterwards. Moving is a wish: buffers
- * below 128 KiB are copied, and so is everything that leaves a process.
+ * below 128 KiB are copied, and so are views that cover less than half of their buffer, and everything that leaves a process.
  * @returns a wrapper around `value`. The solver must return it, or the scheduler yield it, directly. It has the type of `value`, so the result type does not change.
  * @example
  * {@includeCode ../../docs/snippets/guides/invert.worker.ts}
@@ -37,7 +37,10 @@ export function snapshotResult(root: CloneRoot, result: unknown, rules: CloneRul
   const moved = rules.remote ? undefined : toMove(list);
   if (!moved) return snapshot(root, value, rules);
   try {
-    const [message, taken] = structuredClone([pack(value, rules, moved), moved] as const, { transfer: moved as never });
+    const packed = pack(value, rules, moved);
+    // A buffer that cannot move would be copied, even if the value does not need it.
+    const needed = moved.filter((item) => (packed as unknown[]).includes(item));
+    const [message, taken] = structuredClone([packed, needed] as const, { transfer: moved as never });
     return transfer(unpack(message), taken);
   } catch {
     // What cannot be moved is copied. What cannot be copied either is named by that.

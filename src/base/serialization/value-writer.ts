@@ -36,6 +36,8 @@ export class ValueWriter extends ByteWriter {
   private readonly seen = new SeenObjects();
   private deferred: [tag: number, container: object][] | undefined;
   private moved: TransferList | undefined;
+  /** How many bytes of each moved buffer are in views. */
+  private viewed: Map<object, number> | undefined;
   private spans: Span[] | undefined;
   private covers: Covers | undefined;
   /** It has parts that are not plain data, so cloning may change it. */
@@ -92,6 +94,13 @@ export class ValueWriter extends ByteWriter {
     this.moved = moved;
     try {
       this.graph(value);
+      // A buffer that is mostly unused stays out of the value. That of WebAssembly cannot move, and would be copied whole.
+      const { viewed } = this;
+      if (viewed) this.moved = moved?.filter((item) => !isMostlyUnused(item as ArrayBuffer, viewed.get(item)));
+      if (this.moved?.length !== moved?.length) {
+        this.undo(length, natives, shapes);
+        this.graph(value);
+      }
       this.covers = this.spans && this.spans.length > 1 ? coverOverlaps(this.spans) : undefined;
       if (this.covers) {
         this.undo(length, natives, shapes);
@@ -131,7 +140,7 @@ export class ValueWriter extends ByteWriter {
 
   private forgetObjects(): void {
     this.seen.clear();
-    this.deferred = this.spans = undefined;
+    this.deferred = this.spans = this.viewed = undefined;
     this.isExotic = false;
   }
 
@@ -276,7 +285,9 @@ export class ValueWriter extends ByteWriter {
     let span: Span | undefined = { buffer, from, to: from + byteLength };
     const cover = this.covers?.get(buffer)?.get(from);
     if (cover && span.to <= cover.to) span = cover;
-    if (isShared || this.moved?.includes(buffer) || span.to - span.from === buffer.byteLength) span = undefined;
+    const isMoved = this.moved?.includes(buffer);
+    if (isMoved) this.viewed = (this.viewed ?? new Map()).set(buffer, (this.viewed?.get(buffer) ?? 0) + byteLength);
+    if (isShared || isMoved || span.to - span.from === buffer.byteLength) span = undefined;
     const name = Reflect.get(Uint8Array.prototype, Symbol.toStringTag, view) ?? 'DataView';
     this.byte(format.VIEW);
     this.byte(format.NodeBuffer?.isBuffer(view) ? 0 : format.VIEWS.indexOf(name));
@@ -284,7 +295,7 @@ export class ValueWriter extends ByteWriter {
     this.number(byteLength);
     if (this.repeats(span ?? buffer)) return;
     if (span) this.memory(span);
-    else if (isShared || this.moved?.includes(buffer)) this.attach(buffer);
+    else if (isShared || isMoved) this.attach(buffer);
     else this.wholeBuffer(buffer);
   }
 
@@ -309,7 +320,10 @@ export class ValueWriter extends ByteWriter {
   }
 }
 
-const DETACHED = 'cannot be cloned: its memory was moved before and is detached';
+const DETACHED = 'is detached: its buffer was moved, or its WebAssembly memory has grown';
+
+const isMostlyUnused = (buffer: ArrayBuffer, viewed = Number.POSITIVE_INFINITY): boolean =>
+  2 * viewed < buffer.byteLength;
 
 /** The handles of Node that have a field, such as a histogram, begin with their `constructor`. */
 function hasFields(object: object): boolean {

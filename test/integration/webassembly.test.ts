@@ -1,0 +1,57 @@
+import { openPool, type Pool } from 'rearguard';
+import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { transfer } from 'rearguard/worker';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { all, fixture } from '../support/mission.js';
+
+const NUMBERS = [...Array(300).keys()];
+
+/** All of the memory that has arrived with each view. */
+const memoryOf = (views: unknown[]) =>
+  (views as Int32Array[]).map(({ buffer }) =>
+    buffer.byteLength > 4 ? `${buffer.byteLength} bytes` : new Int32Array(buffer)[0],
+  );
+
+describe('a view of the memory of WebAssembly', () => {
+  let pool: Pool<unknown, unknown>;
+  beforeAll(() => {
+    pool = openPool(fixture('webassembly.worker.mjs'), { size: 1 });
+  });
+  afterAll(() => pool.close());
+
+  it.each([
+    ['returned', NUMBERS],
+    ['yielded', NUMBERS],
+    // More than may be under way, so some have to wait in the worker.
+    ['emitted', [NUMBERS.length]],
+  ])('that is %s with `transfer` leaves the rest of the memory behind', async (solver, tasks) => {
+    expect(memoryOf(await all(pool.solve(tasks, { solver, ordered: true })))).toEqual(NUMBERS);
+  });
+
+  it('fails its task if the memory has grown since, and the error says so', async () => {
+    await expect(pool.run(1, { solver: 'grown' })).rejects.toThrow(/result\.view .* WebAssembly memory has grown/);
+  });
+});
+
+it('a small view that a batch solver moves leaves the rest of its buffer behind', async () => {
+  const worker = inlineBatchWorker((tasks: readonly number[]) =>
+    tasks.map((n) => {
+      const view = new Int32Array(2 ** 16).fill(n).subarray(2, 3);
+      return transfer(view, [view.buffer]);
+    }),
+  );
+  const pool = openPool(worker, { size: 1, window: { size: 3 } });
+  expect(memoryOf(await pool.map([1, 2, 3]))).toEqual([1, 2, 3]);
+  await pool.close();
+});
+
+it('views that together cover most of a buffer are moved with it', async () => {
+  const worker = inlineWorker((_: number) => {
+    const bytes = new Uint8Array(4 * 2 ** 16);
+    const planes = [0, 1, 2].map((at) => bytes.subarray(at * 2 ** 16, (at + 1) * 2 ** 16));
+    return transfer(planes, [bytes.buffer]);
+  });
+  const pool = openPool(worker, { size: 1 });
+  expect((await pool.run(0)).map(({ byteOffset }) => byteOffset)).toEqual([0, 2 ** 16, 2 * 2 ** 16]);
+  await pool.close();
+});
