@@ -17,6 +17,7 @@ const BENCHES = {
   scale: async () => (await import('./scale/index.mjs')).scale,
   short: async () => (await import('./short/index.mjs')).short,
   'slow-consumer': async () => (await import('./slow-consumer.mjs')).slowConsumer,
+  webassembly: async () => (await import('./webassembly/index.mjs')).webassembly,
 };
 
 const [first = '', ...rest] = process.argv.slice(2);
