@@ -1,0 +1,10 @@
+import { exposeSolver } from 'rearguard/worker';
+import { type Divide, loadDivider } from './divider.js';
+
+let divide: Divide;
+
+export default exposeSolver((by: number) => divide(100, by), {
+  async setup() {
+    divide = await loadDivider();
+  },
+});
