@@ -4,7 +4,7 @@
  */
 export class MicrotaskGate {
   isClosed = false;
-  private waiting = new Set<() => void>();
+  private readonly waiting = new Set<() => void>();
   private readonly afterMicrotasks: (work: () => void) => void;
 
   constructor(afterMicrotasks: (work: () => void) => void) {
@@ -15,14 +15,21 @@ export class MicrotaskGate {
     if (this.isClosed) return;
     this.isClosed = true;
     this.afterMicrotasks(() => {
-      const { waiting } = this;
-      this.waiting = new Set();
       this.isClosed = false;
-      for (const work of waiting) work();
+      this.wakeNext();
     });
   }
 
   whenOpen(work: () => void): void {
     this.waiting.add(work);
+  }
+
+  /** Inline workers share a gate. To wake all of them for each task would take the square of their number. */
+  private wakeNext(): void {
+    const [work] = this.waiting;
+    if (this.isClosed || !work) return;
+    this.waiting.delete(work);
+    work();
+    if (!this.isClosed && this.waiting.size > 0) this.afterMicrotasks(() => this.wakeNext());
   }
 }
