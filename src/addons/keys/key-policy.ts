@@ -1,9 +1,10 @@
 import { IndexedPriorityQueue } from '../../base/collections/indexed-priority-queue.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
 import type { TaskQueue } from '../../base/contract/task-queue.js';
-import type { FeedConfig, FeedView, PlanControl, PlanEvent, Policy } from '../../pool/extension.js';
+import type { FeedConfig, FeedView, PlanControl, PlanEvent, Policy, WorkerView } from '../../pool/extension.js';
 import { AffinityHistory } from './affinity-history.js';
 import { Duplicates } from './duplicates.js';
+import { FreeWorkers } from './free-workers.js';
 import type { Moment } from './key-limits.js';
 import type { Router } from './router.js';
 import { RoutingQueue } from './routing-queue.js';
@@ -12,6 +13,9 @@ import { RoutingQueue } from './routing-queue.js';
 export class KeyPolicy implements Policy, Router {
   moment: Moment = { at: 0 };
   readonly history: AffinityHistory = new AffinityHistory();
+  readonly free: FreeWorkers = new FreeWorkers(this.history);
+  /** Set once `free` follows the workers of this plan. */
+  private tracked: PlanControl | undefined;
   readonly duplicates: Duplicates;
   readonly passing: Set<FeedId> = new Set();
   readonly queues: Map<FeedId, RoutingQueue> = new Map();
@@ -38,12 +42,10 @@ export class KeyPolicy implements Policy, Router {
 
   /** Brings the queues up to date. */
   advance(plan: PlanControl): void {
-    const { now, changed, workers } = plan.state;
+    const { now, changed } = plan.state;
     const { timers, passing } = this;
     this.moment = { at: now };
-    for (const { id, accepting } of changed.workers) {
-      if (!accepting || !workers.has(id)) this.history.forget(id);
-    }
+    if (this.tracked) for (const worker of changed.workers) this.follow(worker);
     while (timers.least !== undefined && timers.least <= now) {
       plan.touch(timers.first as FeedId);
       timers.forget(timers.first as FeedId);
@@ -61,9 +63,20 @@ export class KeyPolicy implements Policy, Router {
     }
   }
 
+  trackWorkers(plan: PlanControl): void {
+    if (this.tracked) return;
+    this.tracked = plan;
+    for (const worker of plan.state.workers.values()) this.follow(worker);
+  }
+
+  leased(worker: WorkerView): void {
+    if (this.tracked) this.follow(worker);
+  }
+
   /** Returns when a rate or the end of its patience may let a task go. */
   finish({ state: { changed, feeds } }: PlanControl): number | undefined {
     const { timers, queues } = this;
+    if (this.tracked) for (const worker of changed.workers) this.follow(worker);
     for (const { id } of changed.feeds) {
       if (!feeds.get(id)) queues.delete(id);
       const wakeAt = queues.get(id)?.wakeAt ?? Number.POSITIVE_INFINITY;
@@ -79,6 +92,13 @@ export class KeyPolicy implements Policy, Router {
 
   spares(task: Task): boolean {
     return this.duplicates.isAwaited(task);
+  }
+
+  private follow(worker: WorkerView): void {
+    const { workers, concurrency } = (this.tracked as PlanControl).state;
+    const stays = worker.accepting && workers.has(worker.id);
+    if (!stays) this.history.forget(worker.id);
+    this.free.update(worker, stays && !worker.runsSuspect && !worker.isBlocked && worker.unanswered < concurrency);
   }
 
   /** Every outcome is a command, so the handlers of events need not know of duplicates. */

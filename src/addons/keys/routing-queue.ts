@@ -1,5 +1,5 @@
 import type { Marks, SharedOutcome, Task, WorkerId } from '../../base/contract/task.js';
-import type { FreeWorker, QueueKind, Routing, TaskQueue } from '../../base/contract/task-queue.js';
+import type { QueueKind, Routing, TaskQueue, WorkerChoice } from '../../base/contract/task-queue.js';
 import { LEVEL_MS, NO_KEY } from '../../base/task-marks.js';
 import type { PlanControl } from '../../pool/extension.js';
 import { AffinityIndex } from './affinity-index.js';
@@ -90,7 +90,7 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
       indexPlace: -1,
     };
     if (affinity !== undefined && !this.index) {
-      this.index = new AffinityIndex(this.router.history, this.routing.patience);
+      this.index = new AffinityIndex(this.router.history, this.router.free, this.routing.patience);
       for (let at = 0; at < this.offered.size; at++) this.index.add(this.offered.at(at) as Entry);
     }
     if (id !== undefined)
@@ -124,27 +124,25 @@ export class RoutingQueue implements TaskQueue, Offers, DuplicateQueue {
   }
 
   /** Chooses by affinity. If all tasks wait for busy workers, nothing is ready until `advance`. */
-  takeFor(workers: readonly FreeWorker[], fresh: number, inTurn: boolean): readonly [Task, WorkerId] | undefined {
-    const { history, passing } = this.router;
-    // The best worker for a new key comes first: the least loaded, then the least recently used.
-    const free = [...workers]
-      .sort((a, b) => a.unanswered - b.unanswered || history.turnOf(a.id) - history.turnOf(b.id))
-      .map(({ id }) => id);
+  takeFor({ label, loadLimit, fresh, inTurn }: WorkerChoice): readonly [Task, WorkerId] | undefined {
+    const { history, free, passing } = this.router;
+    this.router.trackWorkers(this.plan);
+    const takers = { first: free.first(label) as WorkerId, has: (id: WorkerId) => free.suits(id, label, loadLimit) };
     const index = this.index as AffinityIndex;
     const next = this.next(fresh) as Entry;
     const fits = (entry: Entry): boolean => !entry.task.suspect && this.cost(entry) <= fresh;
     const mayWait = !inTurn && !next.holdsKey;
     const choice = mayWait
-      ? index.choose(next, free, this.router.moment.at, fits, this.next(0))
-      : index.place(next, free);
+      ? index.choose(next, takers, this.router.moment.at, fits, this.next(0))
+      : index.place(next, takers);
     if (typeof choice === 'number') {
       this.passesUntil = choice;
       passing.add(next.task.feed);
       return undefined;
     }
     const [entry, worker] = choice;
+    free.note(history.ownerOf(entry.affinity));
     history.record(worker, entry.affinity);
-    if (workers.find(({ id }) => id === worker)?.remainingTasks === 1) history.forget(worker);
     return [this.start(entry), worker];
   }
 

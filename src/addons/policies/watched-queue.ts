@@ -1,5 +1,5 @@
 import type { Marks, Task, WorkerId } from '../../base/contract/task.js';
-import type { FreeWorker, TaskQueue } from '../../base/contract/task-queue.js';
+import type { TaskQueue, WorkerChoice } from '../../base/contract/task-queue.js';
 
 export interface QueueWatcher {
   entered(task: Task): void;
@@ -60,8 +60,8 @@ export class WatchedQueue implements TaskQueue {
     return this.report(this.inner.take(count, fresh));
   }
 
-  takeFor(free: readonly FreeWorker[], fresh: number, inTurn: boolean): readonly [Task, WorkerId] | undefined {
-    const taken = this.inner.takeFor?.(free, fresh, inTurn);
+  takeFor(terms: WorkerChoice): readonly [Task, WorkerId] | undefined {
+    const taken = this.inner.takeFor?.(terms);
     if (taken) this.watcher.left(taken[0]);
     return taken;
   }

@@ -23,12 +23,15 @@ export interface QueueKind {
   readonly routing?: Routing | undefined;
 }
 
-/** A worker that could start a task at once. */
-export interface FreeWorker {
-  readonly id: WorkerId;
-  /** Number of tasks that it holds, and that it may still get in its life. */
-  readonly unanswered: number;
-  readonly remainingTasks: number;
+/** The terms on which a queue chooses a task and its worker. At least one worker meets them. */
+export interface WorkerChoice {
+  /** The worker must have this label, and hold fewer than `loadLimit` tasks. */
+  readonly label: string | undefined;
+  readonly loadLimit: number;
+  /** As in `peek`. */
+  readonly fresh: number;
+  /** No task may overtake the one that `peek` finds. */
+  readonly inTurn: boolean;
 }
 
 /**
@@ -62,10 +65,8 @@ export interface TaskQueue {
   /**
    * Takes one task for one of the free workers. If it returns undefined, it has nothing ready until the next plan. Called
    * only if `peek(fresh)` finds a task.
-   *
-   * @param inTurn - no task may overtake the one that `peek` finds
    */
-  takeFor?(free: readonly FreeWorker[], fresh: number, inTurn: boolean): readonly [Task, WorkerId] | undefined;
+  takeFor?(terms: WorkerChoice): readonly [Task, WorkerId] | undefined;
   /**
    * Begins or ends the rest of a key, or with `NO_KEY` of all tasks that have none. Meanwhile they are not `ready`. The
    * plan calls this on each wrapper, and then on the queue in it.

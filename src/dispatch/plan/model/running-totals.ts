@@ -31,7 +31,8 @@ function countFeed({ totals, feeds }: PlanState, feed: Feed): void {
   feed.isCounted = isUnsettled;
 }
 
-function countWorker(state: PlanState, worker: WorkerLedger): void {
+/** Updates the totals for one worker, except `free`. */
+export function countWorker(state: PlanState, worker: WorkerLedger): void {
   const { totals, workersByLoad, overloadedWorkers, revokingWorkers } = state;
   const { id, accepting, runsSuspect, isTerminating } = worker;
   const exists = state.workers.get(id) === worker;

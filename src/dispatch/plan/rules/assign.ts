@@ -7,13 +7,13 @@ import { assignLeases, extendBusyEstimate, recordLeases } from '../model/leases.
 import { type Feed, forgetMoving, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { recordAssigned, remainingByRate } from '../model/rate-limiter.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
-import { anyQueued, updateWorkerTotals } from '../model/running-totals.js';
+import { anyQueued, countWorker } from '../model/running-totals.js';
 import { allowance, parks, reportLeased } from '../policies/ask-policies.js';
 import { batchFor, hasPrefetchRoom } from './batch-size.js';
 import { mostUrgent } from './call-priority.js';
 import { coalesceSmallBatches } from './coalesce-small-batches.js';
 import { chargeEstimate, nextFeed, updateRanking } from './fairness.js';
-import { hasReadyFeed, hasReadyTask, nextReadyTask, workersBelow } from './ready-tasks.js';
+import { hasReadyFeed, hasReadyTask, nextReadyTask } from './ready-tasks.js';
 import { grantResultCredit } from './result-credit.js';
 import { avoids, takerOf, waitForOther } from './retry-elsewhere.js';
 
@@ -70,7 +70,12 @@ function offerRound(state: PlanState, minLoad: number, loadLimit: number, comman
     // The next worker may have other labels.
     if (round === 'again' || (round === 'stop' && !usesLabels(state))) break;
   }
-  if (commands.length > before) updateWorkerTotals(state);
+  // Not all workers that have changed in this plan: a queue that chooses has a round for each task.
+  for (let at = before; at < commands.length; at++) {
+    const command = commands[at];
+    if (command?.type === 'lease') countWorker(state, state.workers.get(command.worker) as WorkerLedger);
+  }
+  if (commands.length > before) state.totals.free = workersByLoad.below(state.concurrency);
   return round;
 }
 
@@ -126,7 +131,7 @@ function handOut(
   if (head.moved && worker.unanswered >= state.concurrency) return 'stop';
   const admitted = state.control ? allowance(state, worker, feed, head) : allowed;
   if (admitted === 0) return 'stop';
-  if (feed.queue.choosesWorker) return assignChosen(state, feed, head, room, commands);
+  if (feed.queue.choosesWorker) return assignChosen(state, feed, worker, head, room, commands);
   const limit = Math.min(feed.movingTasks ? 1 : allowed, feed.isMultiResult ? room : allowed);
   const count = suspect ? 1 : Math.min(limit, admitted, batchFor(state, feed, worker), worker.remainingTasks);
   if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered) ? 'next' : 'stop';
@@ -137,13 +142,24 @@ function handOut(
   return end > 0 ? 'again' : 'next';
 }
 
-/** Lets the queue of a feed choose a task and a free worker. If it passes, other feeds get the workers. */
-function assignChosen(state: PlanState, feed: Feed, head: Task, room: number, commands: Command[]): Round {
-  let free = workersBelow(state, feed.lane, head.suspect ? 1 : state.concurrency);
-  if (head.history) free = free.filter((worker) => !avoids(state, head, worker));
-  if (free.length === 0) return 'stop';
+/**
+ * Lets the queue of a feed choose a task and a free worker. If it passes, other feeds get the workers.
+ *
+ * @param least - the least loaded of the workers that may get the task
+ */
+function assignChosen(
+  state: PlanState,
+  feed: Feed,
+  least: WorkerLedger,
+  head: Task,
+  fresh: number,
+  commands: Command[],
+): Round {
+  const loadLimit = head.suspect ? 1 : state.concurrency;
+  if (least.unanswered >= loadLimit) return 'stop';
   // If ordered tasks give several results, those that overtake the head keep their workers until it has run.
-  const taken = feed.queue.takeFor?.(free, room, activeOrder(feed) !== undefined);
+  const inTurn = activeOrder(feed) !== undefined;
+  const taken = feed.queue.takeFor?.({ label: feed.lane?.label, loadLimit, fresh, inTurn });
   markFeedChanged(state, feed);
   if (!taken) return 'again';
   const [task, id] = taken;
