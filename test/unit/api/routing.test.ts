@@ -269,3 +269,19 @@ test.each(['key', 'affinity', 'id'])(
     await expect(pool.run('a', { [option]: initial })).rejects.toMatchObject({ name: 'OptionError', option });
   },
 );
+
+test.each([
+  ['new', (call: number) => call],
+  ['known', (call: number) => call % 4],
+])('an elastic pool shrinks although one call at a time comes with a %s affinity', async (_, keyOf) => {
+  const { pool } = await open({ size: { min: 1, max: 4 }, idleTimeout: 10_000 });
+  const calls = [0, 1, 2, 3].map((affinity) => pool.run('a', { affinity }));
+  const sizes: number[] = [];
+  for (let call = 0; call < 7; call++) {
+    await vi.advanceTimersByTimeAsync(2000);
+    sizes.push(pool.size);
+    calls.push(pool.run('a', { affinity: keyOf(call) }));
+  }
+  expect(sizes).toEqual([4, 4, 4, 4, 4, 1, 1]);
+  await finish(...calls, pool.close());
+});

@@ -184,10 +184,8 @@ describe('an elastic crew that shrinks', () => {
     crewing.crew.setWantedWorkers(3);
     crewing.allReady();
     crewing.pass(100);
-    for (const id of [1, 2, 3]) {
-      crewing.give(id);
-      crewing.link(id).answers(1);
-    }
+    for (const id of [1, 2, 3]) crewing.give(id);
+    for (const id of [1, 2, 3]) crewing.link(id).answers(1);
     crewing.crew.setWantedWorkers(0);
     expect(crewing.log.filter((line) => line.startsWith('retiring'))).toEqual([]);
   });
