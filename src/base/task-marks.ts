@@ -34,17 +34,15 @@ export function markTasks<T>({
   transferTask,
 }: MarkOptions<T>): ((tasks: readonly T[]) => Marks[]) | undefined {
   if (!key && !priority && !affinity && !id && !timeout && !transferTask) return undefined;
-  const mark = (task: T): Marks => ({ key: key ? key(task) : NO_KEY, priority: priority ? finite(priority(task)) : 0 });
-  if (!affinity && !id && !timeout && !transferTask) return (tasks) => tasks.map(mark);
   return (tasks) =>
-    tasks.map((task) =>
-      Object.assign(mark(task), {
-        affinity: affinity?.(task),
-        id: id && text(id(task)),
-        timeout: timeout?.(task),
-        transfer: transferTask && list(transferTask(task)),
-      }),
-    );
+    tasks.map((task) => ({
+      key: key ? key(task) : NO_KEY,
+      priority: priority ? finite(priority(task)) : 0,
+      affinity: affinity?.(task),
+      id: id && text(id(task)),
+      timeout: timeout?.(task),
+      transfer: transferTask && list(transferTask(task)),
+    }));
 }
 
 function list(transfer: TransferList): TransferList {

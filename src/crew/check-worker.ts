@@ -3,6 +3,7 @@ import type { Solve, SolverHooks, SolverOffer } from '../base/contract/solver.js
 import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
+import { asGiven } from '../base/interop/pollution.js';
 import { callable, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
 import type { InlineLinks } from './link/inline/inline-link.js';
 
@@ -86,7 +87,7 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     if (isThenable(worker)) throw refusal('worker', worker, `${WANTED}, not a promise of it`);
     const url = checkWorkerUrl('worker', worker, allowedProtocols);
     if (url) return { kind: 'url', url };
-    const { solve, hooks = {}, faults = [], links, tasks, postMessage } = worker as Record<string, unknown>;
+    const { solve, hooks = {}, faults = [], links, tasks, postMessage } = asGiven(worker as Record<string, unknown>);
     if (typeof solve === 'function') {
       checkHooks(hooks, 'worker.hooks');
       const { offer, solvers, solveBatch } = worker as { offer?: SolverOffer; solvers?: object; solveBatch?: unknown };

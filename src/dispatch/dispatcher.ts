@@ -233,6 +233,11 @@ export class Dispatcher {
       feed,
       values,
       marks,
+      // Listed, so that they are not inherited from `Object.prototype`.
+      maxAttempts: undefined,
+      timeout: undefined,
+      transfer: undefined,
+      delay: undefined,
       taskBytes,
       revoked,
       isPaged: ports?.source.isPaged,

@@ -56,7 +56,7 @@ export class TaskSender {
     if (timeout !== undefined) this.timeouts.arm(now + timeout);
     const timed = timeout !== undefined || ports?.timed || watch?.wantsTimes || false;
     let frame = tasksFrame(first, tasks, timed, credit, watch?.carried(tasks));
-    if (ports?.solver !== undefined) frame.solver = ports.solver;
+    frame.solver = ports?.solver;
     try {
       // A window may hold tasks of other streams.
       if (ports?.payload || ledger.state.assigner)

@@ -1,6 +1,7 @@
 import { closestName } from '#platform';
 import { classNameOf, describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
+import { isPolluted, optionOf } from '../base/interop/pollution.js';
 
 /** Checks one option and returns its value, or throws an `OptionError`. */
 export type Rule<V> = (given: unknown, option: string) => V;
@@ -107,10 +108,12 @@ function unknownOption(name: string, given: unknown, prefix: string, allowed: st
 
 /** Whether this is an object of a class that has none of these options: an AbortSignal, for example. A Map has a `size`, but it is no option. */
 const isForeign = (given: object, allowed: string[]): boolean =>
-  classNameOf(given) !== undefined && (Symbol.iterator in given || !allowed.some((name) => name in given));
+  classNameOf(given) !== undefined &&
+  (Symbol.iterator in given || !allowed.some((name) => name in given && !isPolluted(given, name)));
 
 /**
- * Checks an object of options. Refuses names without a rule, and reads each option only once.
+ * Checks an object of options. Refuses names without a rule, and reads each option only once. Options may be
+ * inherited, but not from `Object.prototype`.
  *
  * @param given - `undefined` means no options
  * @param option - name of the object in messages
@@ -129,7 +132,7 @@ export function checkAll<O>(given: unknown, rules: Rules<O>, hint?: Hint, option
       throw refusal(option, given, `an object with any of ${allowed.join(', ')}`);
     }
     const check = (name: string) => {
-      const value = Reflect.get(options, name);
+      const value = optionOf(options, name);
       return reading(prefix + name, value, () => rules[name as keyof O](value, prefix + name));
     };
     return Object.fromEntries(allowed.map((name) => [name, reading(prefix + name, options, () => check(name))])) as O;

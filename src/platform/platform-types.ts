@@ -11,6 +11,14 @@ import type { SharedMemory } from '../base/wire/shared-memory.js';
 export type WorkerSource =
   { readonly kind: 'url'; readonly url: URL } | { readonly kind: 'factory'; readonly create: () => unknown };
 
+/** What all workers of a pool have in common, although the process may change it between their starts. */
+export interface Origin {
+  /** The working directory in which the pool was opened. Undefined if it cannot be read. */
+  readonly folder: string | undefined;
+  /** What the process had when the first worker started. */
+  first: { readonly env: Record<string, string | undefined>; readonly execArgv: readonly string[] } | undefined;
+}
+
 /** Options for a thread that the platform starts from a URL. */
 export interface ThreadOptions {
   readonly name: string;
@@ -19,6 +27,8 @@ export interface ThreadOptions {
   readonly execArgv?: readonly string[] | undefined;
   /** Only for processes. */
   readonly cwd?: string | undefined;
+  /** Default: what the process has now. */
+  readonly origin?: Origin | undefined;
   /** The worker that the thread is; undefined for the thread of a scheduler. */
   readonly worker?: WorkerId;
   /** Takes what the thread prints. Default: it prints to the streams of the process. */

@@ -1,6 +1,15 @@
 import type { SchedulerLike } from 'rxjs';
 import { inlineLinks } from '#inline';
-import { background, captureContext, carriers, lingeringThreads, openLogs, warn, warnOnce } from '#platform';
+import {
+  background,
+  captureContext,
+  carriers,
+  lingeringThreads,
+  noteOrigin,
+  openLogs,
+  warn,
+  warnOnce,
+} from '#platform';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { OpenLink } from '../crew/link/link.js';
@@ -32,14 +41,15 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
     const { faults, links = inlineLinks } = worker;
-    return links({ ...linkConfig, module: worker as never, faults, clock: clockOf(worker) });
+    const open = links({ ...linkConfig, module: worker as never, faults, clock: clockOf(worker) });
+    return Object.assign(open, { logs: undefined });
   }
   const logs = openLogs?.(options.logs);
   const lingering = lingeringThreads?.(options, wallClock);
   const open = threadLinks({
     ...linkConfig,
     source: worker,
-    thread: { ...options, logs },
+    thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
     startTimeout,
     clock: fairClock,
     lingering,
@@ -84,7 +94,15 @@ export function createCrew(
       ? { background, fair: withFairClock, seed: Math.random() }
       : clock === rxjsClock && { backoff: inlineBackoff };
   return new Crew(
-    { ...options, ...timers, clock, isOneOff, warn, open: (id, told) => inContext(() => open(id, told)) },
+    {
+      ...options,
+      fair: undefined,
+      ...timers,
+      clock,
+      isOneOff,
+      warn,
+      open: (id, told) => inContext(() => open(id, told)),
+    },
     events,
   );
 }

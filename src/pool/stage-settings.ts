@@ -1,5 +1,6 @@
 import type { SchedulerLike } from 'rxjs';
 import { warn } from '#platform';
+import { asGiven } from '../base/interop/pollution.js';
 import type { DispatcherConfig } from '../dispatch/dispatcher.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
@@ -20,7 +21,7 @@ export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike
     capacity,
     queueBytes,
     maxUnsettled: queueCapacity + capacity,
-    maxQueue: options.maxQueue ?? Number.POSITIVE_INFINITY,
+    maxQueue: asGiven(options).maxQueue ?? Number.POSITIVE_INFINITY,
     remote: isLocal ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine',
     patience: { startTimeout, stopTimeout, checkClones, eventLoop },
     now: () => clock.now(),

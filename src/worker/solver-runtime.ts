@@ -4,6 +4,7 @@ import { decodeError } from '../base/wire/decode-error.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
+import { callHook } from './call-hook.js';
 import { callMaybeAsync } from './call-maybe-async.js';
 import { TaskRunner } from './task-runner.js';
 import type { ThreadEnv } from './thread-env.js';
@@ -44,7 +45,7 @@ export class SolverRuntime {
   /** Runs `setup`, then reports `ready` or `failed`. */
   start(): void {
     callMaybeAsync(
-      () => this.module.hooks.setup?.(this.welcome.setupData),
+      () => callHook(this.module.hooks, 'setup', this.welcome.setupData),
       () => {
         if (this.isOver) return;
         this.phase = 'working';
@@ -117,7 +118,7 @@ export class SolverRuntime {
     let returned = false;
     this.hookPending = true;
     callMaybeAsync(
-      () => this.module.hooks.onBroadcast?.(message),
+      () => callHook(this.module.hooks, 'onBroadcast', message),
       () => {
         this.hookPending = false;
         // A synchronous hook returns to the loop of the caller, so thousands of messages do not nest.
@@ -155,7 +156,7 @@ export class SolverRuntime {
       this.env.leave();
     };
     callMaybeAsync(
-      () => this.module.hooks.teardown?.(),
+      () => callHook(this.module.hooks, 'teardown'),
       () => stopped(undefined),
       (thrown) => stopped({ thrown }),
     );

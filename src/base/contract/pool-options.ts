@@ -285,19 +285,26 @@ export interface PoolOptions<T = unknown> {
    * Whether each worker is a thread or a process. A process costs more memory and a longer start, and everything that
    * is sent to it is copied. In return, whatever happens in it cannot end your application: a crash of a native add-on,
    * a full heap, `process.abort()`. It has its own `process`, so it may call `process.chdir()`. Worker processes end
-   * when the process of the pool ends, even if that is killed. Browsers ignore this. Default `thread`.
+   * when the process of the pool ends, even if that is killed, and the commands that they have started end with them.
+   * Browsers ignore this. Default `thread`.
    */
   readonly isolation?: 'thread' | 'process' | undefined;
   /** When workers are replaced by new ones, for solvers that leak memory. Default: never. */
   readonly recycle?: Recycle | undefined;
   /** Memory limits of each worker thread. Node only. Default: those of the process. */
   readonly resourceLimits?: ResourceLimits | undefined;
-  /** Environment variables of the workers. Node only. Default: a copy of `process.env`. */
+  /**
+   * Environment variables of the workers, as properties: a `Map` is refused. Node only. Default: a copy of `process.env` as
+   * it was when the first worker started.
+   */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /**
    * Node command-line options of the workers, such as `['--import', new URL('./register.mjs', import.meta.url).href]`.
    * Node only: Bun and Deno refuse them with an `OptionError`. Default: the options of the process. If the process has
    * the flag `--permission`, they must repeat it, with all its `--allow-…` flags.
+   *
+   * A relative path, here or in `NODE_OPTIONS`, is looked for in `cwd`, then in the folder in which the pool was opened. One
+   * that is inherited from the process starts where the process did, even after `process.chdir()`.
    *
    * `['--import', 'tsx']` has no effect in a worker of Node 20. For what works there, see "Worker files in TypeScript"
    * in the guide to workers.
@@ -305,7 +312,7 @@ export interface PoolOptions<T = unknown> {
   readonly execArgv?: readonly string[] | undefined;
   /**
    * Working directory of the workers: a path, absolute or relative to that of the process. Only with `isolation:
-   * 'process'`, because threads share it. Default: that of the process.
+   * 'process'`, because threads share it. Default: that of the process when the pool was opened.
    */
   readonly cwd?: string | undefined;
   /**

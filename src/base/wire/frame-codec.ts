@@ -7,6 +7,7 @@ import type { DownFrame, TasksFrame } from './worker-frames.js';
 
 /** The fields that most frames of tasks do not need. */
 type Rare = Pick<TasksFrame, 'attempts' | 'skips' | 'carried' | 'solver' | 'refusal'>;
+const NOT_RARE: object = /* @__PURE__ */ Object.create(null);
 
 const TIMED = 1;
 const MOVED = 2;
@@ -52,7 +53,7 @@ function unpackTasks(reader: ValueReader): TasksFrame {
   const first = reader.number();
   const credit = reader.number();
   const ids = reader.read() as TasksFrame['ids'];
-  const { attempts, skips, carried, solver, refusal } = (flags & HAS_RARE ? reader.read() : {}) as Rare;
+  const { attempts, skips, carried, solver, refusal } = (flags & HAS_RARE ? reader.read() : NOT_RARE) as Rare;
   const values = new Array<unknown>(reader.size());
   for (let at = 0; at < values.length; at++) values[at] = reader.read();
   const timed = (flags & TIMED) > 0;

@@ -7,6 +7,7 @@ import type { drainOn as drainOnInNode } from '../node/drain-on-signal.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
+import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
 import type {
@@ -220,6 +221,9 @@ export const openLogs: typeof openLogsInNode | undefined = undefined;
 
 /** Browsers have no processes. */
 export const carriers: typeof carriersInNode | undefined = undefined;
+
+/** Workers of a page inherit nothing. */
+export const noteOrigin: typeof noteOriginInNode | undefined = undefined;
 
 /** Browsers have no diagnostics channels. */
 export const channels: OpenChannels | undefined = undefined;

@@ -56,6 +56,7 @@ export { lingeringThreads } from './lingering-threads.js';
 export { openLogs } from './logs/worker-logs.js';
 export { signals } from './process-signals.js';
 export { warn, warnOnce } from './process-warnings.js';
+export { noteOrigin } from './start/surroundings.js';
 export { whyUnsupported } from './unsupported-options.js';
 export { carriers } from './worker-isolation.js';
 export { openChannel, startThread } from './worker-threads.js';

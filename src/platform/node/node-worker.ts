@@ -20,14 +20,14 @@ import type { WorkerWire } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { exposeControl, type ParentPort } from '../threads-js/expose-control.js';
 import { afterMessages } from './after-messages.js';
-import { isStartedByPool, MARK } from './pool-thread-mark.js';
-import { isPoolProcess } from './process/pipe-descriptors.js';
+import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
+import { workerProcess } from './process/pipe-descriptors.js';
 import type { PoolPipe } from './process/pool-pipe.js';
 import { warnOnce } from './process-warnings.js';
 
 /** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
 export const mayBePoolThread = (): boolean =>
-  isMainThread ? isPoolProcess() : isStartedByPool(getEnvironmentData(MARK), threadId);
+  isMainThread ? workerProcess() !== undefined : isStartedByPool(getEnvironmentData(MARK), threadId);
 
 /**
  * Runs `work` in a thread that a pool started.
@@ -143,6 +143,7 @@ function throwUnreadable(cause: unknown): never {
 }
 
 export function listen<Down, Up>(port: unknown, receive: (frame: Down) => void): WorkerWire<Up> {
+  Reflect.set(process, HAS_BEGUN, true);
   if (pipe) return pipe.open(receive as (frame: unknown) => void);
   const own = port as MessagePort;
   own.on('message', receive);

@@ -1,6 +1,9 @@
 /** The key in the environment data under which a new thread finds its mark. */
 export const MARK = 'rearguard';
 
+/** `process` has this property in a worker whose file is loaded, and which its pool has connected. */
+export const HAS_BEGUN: symbol = /* @__PURE__ */ Symbol.for('rearguard.begun');
+
 /** Maximum time that a new thread waits for its mark to be signed. It is longer than a thread takes to start. */
 const MAX_WAIT_MS = 5_000;
 

@@ -29,7 +29,7 @@ interface Packed {
 }
 
 /** Whether `process.execPath` is this program, and not a runtime that can run another file. */
-function isSingleExecutable(): boolean {
+export function isSingleExecutable(): boolean {
   const { pkg, getBuiltinModule } = process as Packed;
   const { Bun, Deno } = globalThis as { Bun?: { main: string }; Deno?: { build: { standalone?: boolean } } };
   return Boolean(

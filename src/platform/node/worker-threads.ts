@@ -6,7 +6,6 @@ import {
   setEnvironmentData,
   type TransferListItem,
   Worker,
-  type WorkerOptions,
 } from 'node:worker_threads';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
@@ -21,15 +20,19 @@ import { type InspectorConnection, shareInspector } from './inspector/worker-ins
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { postToWorker } from './post-to-worker.js';
 import { warnOnce } from './process-warnings.js';
+import { refuseEndlessNesting } from './start/endless-nesting.js';
+import { newThread } from './start/new-thread.js';
 
-export function startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
+export function startThread(source: WorkerSource, given: ThreadOptions, events: ThreadEvents): RawThread {
+  const options: ThreadOptions = Object.setPrototypeOf({ ...given }, null);
+  if (source.kind === 'url') refuseEndlessNesting(compiledFile(source.url));
   const limit = source.kind === 'url' ? watchedLimit(options) : undefined;
   let worker: Worker;
   try {
     worker = startMarked(() => {
       if (source.kind === 'factory') return checkedWorker(source.create());
       const url = compiledFile(source.url);
-      return limit ? startLimited(url, options, limit.heapMb) : new Worker(url, workerOptions(options));
+      return limit ? startLimited(url, options, limit.heapMb) : newThread(url, options);
     });
   } catch (error) {
     limit?.inspector.close();
@@ -148,7 +151,7 @@ function startLimited(url: URL, options: ThreadOptions, heapLimitMb: number): Wo
   const resourceLimits = { ...options.resourceLimits, maxOldGenerationSizeMb: backstopMb(heapLimitMb) };
   const restoreFlags = liftHeapFlags();
   try {
-    return new Worker(url, workerOptions({ ...options, resourceLimits }))
+    return newThread(url, { ...options, resourceLimits })
       .once('online', restoreFlags)
       .once('exit', restoreFlags);
   } catch (error) {
@@ -186,12 +189,3 @@ const outOfMemory = (usedMb: number, limitMb: number): Error =>
     ),
     { code: 'ERR_WORKER_OUT_OF_MEMORY' },
   );
-
-function workerOptions({ name, resourceLimits, env, execArgv }: ThreadOptions): WorkerOptions {
-  return {
-    name,
-    ...(resourceLimits && { resourceLimits: resourceLimits as WorkerOptions['resourceLimits'] & object }),
-    ...(env && { env: env as NodeJS.Dict<string> }),
-    ...(execArgv && { execArgv: [...execArgv] }),
-  };
-}

@@ -16,6 +16,7 @@ import type {
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
+import { bareObject } from '../../base/interop/pollution.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { checkAll, milliseconds, or, type Rules, whole } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/early-end.js';
@@ -45,7 +46,7 @@ const PROFILE_RULES: Rules<{ readonly ms: number; readonly worker?: number | und
 /** The options of a call once they are checked, which spells `retry` out. */
 type CallOptions<T> = Omit<TaskOptions<T>, 'retry'> & { readonly retry?: Retry<T> | undefined };
 
-const NO_OPTIONS: CallOptions<unknown> = {};
+const NO_OPTIONS: CallOptions<unknown> = /* @__PURE__ */ bareObject();
 
 declare const crew: unique symbol;
 

@@ -10,6 +10,7 @@ import type {
   WorkerModule,
   WorkerOf,
 } from '../../base/contract/worker-input.js';
+import { asGiven } from '../../base/interop/pollution.js';
 import { checkSolveOptions } from '../options/check-options.js';
 import type { NamedPool, NamedSolveOptions } from './named-pool.js';
 import { type HasCrew, Pool } from './pool.js';
@@ -127,6 +128,7 @@ export function solveWith<T, R, P>(
     checkSolveOptions<T, R>(options as SolveOptions<T, R>);
     return (source$: Observable<T>) => target.solve<P>(source$, options);
   }
-  return (source$: Observable<T>) =>
-    workerPool<T, R, P>({ ...options, scheduler: source$, worker: target as WorkerInput<T, R> });
+  // A spread alone would lose the options that are inherited, such as the methods of a class.
+  return (scheduler: Observable<T>) =>
+    workerPool<T, R, P>(Object.setPrototypeOf({ ...options, scheduler, worker: target }, asGiven(options)));
 }

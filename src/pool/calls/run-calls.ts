@@ -115,6 +115,10 @@ export class RunCalls {
         maxUnsettled: 0,
         resultCapacity: Number.POSITIVE_INFINITY,
         maxAttempts: CALL_ATTEMPTS,
+        // Listed, so that they are not inherited from `Object.prototype`.
+        resultBytes: undefined,
+        slots: undefined,
+        ordered: false,
         timeout: undefined,
         rerun: undefined,
         hasTimeouts: true,
@@ -123,6 +127,7 @@ export class RunCalls {
         ...this.sink,
         source: NO_SOURCE,
         solver: this.solver,
+        payload: undefined,
         marks: this.childMarks,
         progress: ({ index }, value) => {
           try {

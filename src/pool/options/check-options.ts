@@ -8,6 +8,7 @@ import type {
 } from '../../base/contract/pool-options.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import { OptionError } from '../../base/errors/error-classes.js';
+import { bareObject } from '../../base/interop/pollution.js';
 import { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
 import { checkAll, type Rule, type Rules, reading } from '../../platform/option-rules.js';
 import { type CheckedPoolOptions, callRules, poolRules, sizeRule } from './pool-option-rules.js';
@@ -104,7 +105,7 @@ const ALL_TASK_RULES = /* @__PURE__ */ taskRules();
 /** Each rule costs time in every call, so calls with only the common options are spared the others. */
 function rulesOfCall(options: object | undefined): typeof TASK_RULES {
   if (options?.constructor !== Object) return ALL_TASK_RULES;
-  for (const name in options) if (!(name in TASK_RULES)) return ALL_TASK_RULES;
+  for (const name in options) if (!Object.hasOwn(TASK_RULES, name)) return ALL_TASK_RULES;
   return TASK_RULES;
 }
 
@@ -116,7 +117,8 @@ function rulesOfCall(options: object | undefined): typeof TASK_RULES {
  */
 export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOptions<T> {
   const rules = reading('options', options, () => rulesOfCall(options));
-  return checkAll(options, rules as Rules<CheckedTaskOptions<T>>, optionHint);
+  // Options without a rule are missing in the result.
+  return Object.assign(bareObject<object>(), checkAll(options, rules as Rules<CheckedTaskOptions<T>>, optionHint));
 }
 
 /**

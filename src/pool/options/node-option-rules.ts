@@ -1,6 +1,7 @@
 import { whyUnsupported } from '#platform';
 import type { PoolOptions } from '../../base/contract/pool-options.js';
 import { OptionError } from '../../base/errors/error-classes.js';
+import { isPolluted } from '../../base/interop/pollution.js';
 import {
   type Checked,
   isRecord,
@@ -28,10 +29,25 @@ const stack: Rule<number | undefined> = or(
 
 const env: Rule<Record<string, string>> = (given, option) => {
   if (!isRecord(given)) throw refusal(option, given, 'an object of strings');
-  // A variable whose value is `undefined` would reach a Node worker as the text "undefined".
-  const set = Object.entries(given).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(set.map(([name, value]) => [name, text(value, `${option}.${name}`)]));
+  // A Map or a promise has no properties, so the workers would have no variables.
+  if (Object.prototype.toString.call(given) !== '[object Object]' || Symbol.iterator in given) {
+    const { message } = refusal(option, given, 'an object of strings (for a Map, use Object.fromEntries)');
+    // The error does not carry the value, which may contain secrets.
+    throw new OptionError(option, undefined, message);
+  }
+  const variables: [string, string][] = [];
+  for (const name in given) {
+    const value: unknown = isPolluted(given, name) ? undefined : Reflect.get(given, name);
+    // A variable whose value is `undefined` would reach a Node worker as the text "undefined".
+    if (value !== undefined) variables.push([name, text(value, `${option}.${name}`)]);
+  }
+  return Object.fromEntries(variables);
 };
+
+const words = need<readonly string[]>(
+  'an array of strings',
+  (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'string'),
+);
 
 /** Refuses a valid option that workers cannot have in this runtime. */
 const ifSupported =
@@ -60,14 +76,8 @@ export const nodeRules: Rules<CheckedNodeOptions> = {
     ),
   ),
   env: or(ifSupported(env)),
-  execArgv: or(
-    ifSupported(
-      need(
-        'an array of strings',
-        (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'string'),
-      ),
-    ),
-  ),
+  // A copy, so that later workers get the same flags.
+  execArgv: or(ifSupported((given, option) => [...words(given, option)])),
   cwd: or(text),
   logs: or(ifSupported(oneOf('inherit', 'capture', 'ignore')), 'inherit'),
 };

@@ -1,5 +1,6 @@
 import type { PerKey, Rate, SolveOptions } from '../../base/contract/pool-options.js';
 import type { Routing } from '../../base/contract/task-queue.js';
+import { asGiven } from '../../base/interop/pollution.js';
 import {
   flag,
   isWhole,
@@ -44,8 +45,9 @@ export const routingRules = (): Rules<Required<RoutingOptions>> => ({
 });
 
 /** Applies the defaults. */
-export function routingOf({ perKey = {}, patience = 100 }: RoutingOptions): Routing {
-  const { concurrency = 1, rate, fair = false } = perKey;
+export function routingOf(options: RoutingOptions): Routing {
+  const { perKey, patience = 100 } = asGiven(options);
+  const { concurrency = 1, rate, fair = false } = asGiven(perKey);
   return { concurrency, rate, fair, patience };
 }
 
@@ -55,7 +57,11 @@ type StreamOptions = RoutingOptions & { readonly [K in 'key' | 'affinity' | 'ord
 export function checkRouting({ key, perKey, affinity, patience, ordered }: StreamOptions): void {
   if (perKey && !key) throw refusal('key', key, 'a function that returns the key of a task where there is perKey');
   if (patience !== undefined && !affinity) throw refusal('patience', patience, 'left out where there is no affinity');
-  if (perKey?.fair && ordered)
+  checkFairness(perKey, ordered);
+}
+
+function checkFairness(perKey: PerKey | undefined, ordered: unknown): void {
+  if (asGiven(perKey).fair && ordered)
     throw refusal('perKey.fair', true, 'left out where results come in the order of their tasks');
 }
 
@@ -65,7 +71,7 @@ export function checkRouting({ key, perKey, affinity, patience, ordered }: Strea
  * @throws OptionError: an option would change the order of the array
  */
 export function mapOptions<T, R, P>(
-  options: SolveOptions<T, R, P> = {},
+  given: SolveOptions<T, R, P> | undefined,
 ): { ordered: true; resultCapacity?: number; resultBytes?: number } {
   const {
     ordered = true,
@@ -74,12 +80,13 @@ export function mapOptions<T, R, P>(
     processResult,
     resultCapacity,
     resultBytes = Number.POSITIVE_INFINITY,
-  } = options;
+    perKey,
+  } = asGiven(given);
   const wanted = 'left out of map(), which returns all results in the order of their tasks (use solve() or iterate())';
   if (!ordered) throw refusal('ordered', ordered, wanted);
   if (priority) throw refusal('priority', priority, wanted);
   if (journal) throw refusal('journal', journal, wanted);
-  checkRouting({ ...options, ordered });
+  checkFairness(perKey, ordered);
   // The array keeps every result anyway, so a slow task need not hold up the workers.
   if (processResult) return { ordered };
   return resultCapacity ? { ordered, resultBytes } : { ordered, resultBytes, resultCapacity: 2 ** 30 };

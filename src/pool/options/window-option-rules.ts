@@ -1,6 +1,7 @@
 import type { WindowOptions } from '../../base/contract/batch-solver.js';
 import type { OpenPoolOptions, SolveOptions } from '../../base/contract/pool-options.js';
 import { OptionError } from '../../base/errors/error-classes.js';
+import { asGiven } from '../../base/interop/pollution.js';
 import {
   type Checked,
   callable,
@@ -68,14 +69,15 @@ type StreamOptions = Pick<SolveOptions<never, never>, 'resultCapacity' | 'perKey
 /**
  * Fits the options of a stream to the windows of its pool: by default, there is room for the results of all workers.
  *
- * @param given - the options before they got their defaults
+ * @param raw - the options before they got their defaults
  * @throws OptionError: an option cannot be used with windows
  */
 export function fitToWindows<O extends { readonly resultCapacity: number }>(
   pool: CrewLimits,
   checked: O,
-  given: StreamOptions = {},
+  raw: StreamOptions | undefined,
 ): O {
+  const given = asGiven(raw);
   // A pool without workers of its own learns only later how many tasks it runs at a time, and any may be resized.
   const isOpenEnded = (pool.size.max === 0 || pool.window) && given.resultCapacity === undefined;
   const options = isOpenEnded ? { ...checked, growsWithSlots: true } : checked;
@@ -86,7 +88,7 @@ export function fitToWindows<O extends { readonly resultCapacity: number }>(
     perKey,
     resultCapacity = Math.max(checked.resultCapacity, 2 * capacityOf(pool)),
   } = given;
-  refuseWithWindow({ transferTask, affinity, 'perKey.rate': perKey?.rate });
+  refuseWithWindow({ transferTask, affinity, 'perKey.rate': asGiven(perKey).rate });
   return { ...options, resultCapacity };
 }
 

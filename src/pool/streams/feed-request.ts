@@ -89,6 +89,7 @@ export function streamFrom<T, R>(
       solver: options.solver,
       queue,
       marks: marks && ((values) => callInContext(inContext, () => marks(values as T[]))),
+      payload: undefined,
       ...(payload && payloadRules((value) => callInContext(inContext, () => payload(value as T)))),
       outlet: consumer.wanted === 'pulled values' ? undefined : consumer.consumer.outlet,
       reader: consumer.wanted === 'pulled values' ? consumer.consumer : undefined,

@@ -520,7 +520,7 @@ describe('the options of one task', () => {
     expect(task(undefined)).toEqual({ transfer: [] });
     const retry = { attempts: 2, delay: 5, when: () => true };
     const given = { solver: 'hash', signal: AbortSignal.abort(), timeout: 0.5, retry, transfer: [new ArrayBuffer(1)] };
-    expect(task(given)).toStrictEqual(given);
+    expect({ ...task(given) }).toStrictEqual(given);
   });
 
   test.each<[unknown, string, string]>([

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { connect } from '#nats-client';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { asGiven } from '../../../base/interop/pollution.js';
 import { ConnectionError } from '../nats-errors.js';
 
 const CONNECT_TIMEOUT_MS = 30_000;
@@ -43,7 +44,8 @@ export async function dial(
   name: string,
   signal: AbortSignal,
 ): Promise<NatsConnection> {
-  const options = typeof given === 'string' ? { servers: given.split(',').map((server) => server.trim()) } : given;
+  const own = typeof given === 'string' ? { servers: given.split(',').map((server) => server.trim()) } : given;
+  const options = asGiven<ConnectionOptions>(own);
   const tls = [options.servers ?? []].flat().some((server) => /^tls:\/\//i.test(server)) && { tls: options.tls ?? {} };
   const until = performance.now() + CONNECT_TIMEOUT_MS;
   for (;;) {
@@ -51,7 +53,7 @@ export async function dial(
       return await connect({
         name,
         ...DEFAULTS,
-        ...options,
+        ...own,
         ...tls,
         maxReconnectAttempts: -1,
         waitOnFirstConnect: false,

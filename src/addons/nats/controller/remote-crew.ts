@@ -32,7 +32,7 @@ const SHOWN_LOST = 8;
 
 /** What leads a crew: it decides when hosts are invited, and when the connection may be closed. */
 export interface CrewLeader {
-  readonly journal?: JournalPort;
+  readonly journal: JournalPort | undefined;
   connected(broker: Broker): void;
   /** The pool needs no workers any more. Called once. */
   stopped(): void;
@@ -328,6 +328,7 @@ export class RemoteCrew implements PoolCrew {
 /** Opens a pool on the hosts that stores nothing on the server. */
 export function openRemotePool(options: CheckedController, connector: Connector): PoolEngine {
   const crew: RemoteCrew = new RemoteCrew(options, connector, {
+    journal: undefined,
     connected: (broker) => crew.invite(broker),
     stopped: () => crew.part({ how: 'over' }, () => crew.close()),
     failed(error) {

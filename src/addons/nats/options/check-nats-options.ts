@@ -1,4 +1,5 @@
 import { OptionError } from '../../../base/errors/error-classes.js';
+import { asGiven } from '../../../base/interop/pollution.js';
 import {
   checkAll,
   isRecord,
@@ -175,7 +176,8 @@ export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): Checked
   refuseBrokerOptions(checked, 'natsPool', 'Give it to a stream of openNatsPool');
   if (checked.shared?.ids)
     throw refusal('shared.ids', true, 'left out of a run, which stores its own results: give it to openNatsPool');
-  const { batch = checked.chunk, resultCapacity = Math.max(checked.resultCapacity, checked.queueCapacity) } = given;
+  const { batch = checked.chunk, resultCapacity = Math.max(checked.resultCapacity, checked.queueCapacity) } =
+    asGiven(given);
   return fitToWindows(checked, checkCombination({ ...checked, batch, resultCapacity }), given);
 }
 

@@ -1,4 +1,5 @@
 import type { SolverModule } from '../../../base/contract/solver.js';
+import { callHook } from '../../../worker/call-hook.js';
 
 /**
  * Returns a promise for a call that is not made. Each call gets a new one: a shared promise would retain everything
@@ -20,9 +21,9 @@ export function stopAfterCrash(
     ...module,
     solve: (task, context) => (isDead() ? never() : solve(task, context)),
     hooks: {
-      setup: (data) => unlessDead(() => hooks.setup?.(data)),
-      teardown: () => unlessDead(() => hooks.teardown?.()),
-      onBroadcast: (message) => unlessDead(() => hooks.onBroadcast?.(message)),
+      setup: (data) => unlessDead(() => callHook(hooks, 'setup', data)),
+      teardown: () => unlessDead(() => callHook(hooks, 'teardown')),
+      onBroadcast: (message) => unlessDead(() => callHook(hooks, 'onBroadcast', message)),
     },
   };
 }

@@ -233,7 +233,7 @@ export function endSource(state: PlanState, id: FeedId): void {
   feed.credits = 0;
 }
 
-const NO_MARK: KeyAndPriority = { key: NO_KEY, priority: 0 };
+const NO_MARK: Marks = { key: NO_KEY, priority: 0, timeout: undefined, transfer: undefined };
 
 /** Creates a task. The caller must count it afterwards, because the number of earlier tasks gives its `seq`. */
 function newTask(

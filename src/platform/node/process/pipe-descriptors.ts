@@ -13,5 +13,13 @@ export const MESSAGES = 7;
 /** The name of the symbol with which the preload marks a worker process. */
 export const MARK = 'rearguard.worker';
 
-/** Whether a pool started this process as a worker. */
-export const isPoolProcess = (): boolean => Symbol.for(MARK) in process;
+/** What the preload leaves under the mark. */
+interface WorkerProcess {
+  /** Its file is also the program that has opened its pool. */
+  readonly isProgram: boolean;
+  /** Says that the pool is gone, so that this process must end what it has started. */
+  orphaned(): void;
+}
+
+/** Undefined unless a pool started this process as a worker. */
+export const workerProcess = (): WorkerProcess | undefined => Reflect.get(process, Symbol.for(MARK));

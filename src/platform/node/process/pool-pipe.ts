@@ -9,7 +9,7 @@ import type { ParentPort } from '../../threads-js/expose-control.js';
 import { MessageReader, toBytes } from './frame-bytes.js';
 import { WorkerLeaseFile } from './lease-file.js';
 import { MessageFile } from './message-file.js';
-import { DOWN, LEASES, MESSAGES, UP } from './pipe-descriptors.js';
+import { DOWN, LEASES, MESSAGES, UP, workerProcess } from './pipe-descriptors.js';
 
 export { endReportsAtLoad } from './preload.js';
 
@@ -44,7 +44,10 @@ export class PoolPipe implements ParentPort {
       },
     } as SocketConstructorOpts);
     this.socket.resume();
-    const closed = (): void => this.receive(STOP);
+    const closed = (): void => {
+      workerProcess()?.orphaned();
+      this.receive(STOP);
+    };
     this.socket.on('error', closed);
     this.socket.on('end', closed);
   }

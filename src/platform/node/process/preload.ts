@@ -17,10 +17,16 @@ export function endReportsAtLoad(): void {
   }
 }
 
+/** Whether a worker process leads a process group, which holds all that it starts. Windows has none. */
+export const HAS_GROUP: boolean = process.platform !== 'win32';
+
+/** Kills a worker process from within, with its group. */
+const KILL = `process.kill(${HAS_GROUP ? '-' : ''}process.pid, 'SIGKILL')`;
+
 /** Runs in a thread of its own, because the main thread of a worker process may be in a loop that never ends. */
 const GUARD = `
 const { Socket } = require('node:net');
-const end = () => setTimeout(() => process.kill(process.pid, 'SIGKILL'), ${LAST_MS});
+const end = () => setTimeout(() => ${KILL}, ${LAST_MS});
 new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
 `;
 
@@ -28,7 +34,7 @@ new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
  * What a worker process runs before any file of the application. It ends the process when its pool is gone, and reports an error of a file that never gets to call
  * `exposeSolver`. It is a text, because in a bundle there is no file of this library to start with. It needs neither files nor flags of the application.
  */
-const PRELOAD = `
+const preload = (isProgram: boolean): string => `
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import process from 'node:process';
@@ -48,12 +54,20 @@ function ${AT_LOAD}(thrown) {
 
 // The threads of this process run the preload as well.
 if (isMainThread) {
-  process[Symbol.for('${MARK}')] = true;
+  // The pool kills the group of a worker that has ended. Without a pool, the worker does it, after all other exit handlers.
+  let pool = process.ppid;
+  const atExit = () => process.ppid === pool || ${KILL};
+  process.on('exit', atExit);
+  const orphaned = () => {
+    pool = undefined;
+    process.off('exit', atExit).on('exit', atExit);
+  };
+  process[Symbol.for('${MARK}')] = { isProgram: ${isProgram}, orphaned };
   // Other processes that are started from here do not need it.
   const at = process.execArgv.findIndex((flag) => flag.startsWith('data:text/javascript,') && flag.includes('${AT_LOAD}'));
   if (at > 0) process.execArgv.splice(at - 1, 2);
-  // Ctrl+C reaches all processes of a terminal. It is the pool that ends its workers.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined);
+  // A service manager may signal all processes of a service. It is the pool that ends its workers.
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
   process.once('uncaughtExceptionMonitor', ${AT_LOAD});
   // Bun ends over a rejection without telling the listeners for errors.
   if (process.versions.bun) process.on('unhandledRejection', (reason) => {
@@ -69,8 +83,8 @@ const { bun, deno } = process.versions;
 const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--unstable-detect-cjs'];
 
 /** The last flags before the file of a worker: they run the preload. */
-export const preloadFlags: readonly string[] = [
+export const preloadFlags = (isProgram: boolean): readonly string[] => [
   ...(deno ? RUN_IN_DENO : []),
   bun || deno ? '--preload' : '--import',
-  `data:text/javascript,${encodeURIComponent(PRELOAD)}`,
+  `data:text/javascript,${encodeURIComponent(preload(isProgram))}`,
 ];

@@ -1,10 +1,12 @@
 import type { Buffer } from 'node:buffer';
-import type { ChildProcess } from 'node:child_process';
+import type { ChildProcess, SpawnOptions } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import process from 'node:process';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
+import { isMainThread } from 'node:worker_threads';
 import type { ResourceLimits } from '../../../base/contract/pool-options.js';
+import { asGiven } from '../../../base/interop/pollution.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type {
   Killed,
@@ -19,11 +21,13 @@ import { SpinWait } from '../../spin-wait.js';
 import { noticeOf } from '../../thread-notices.js';
 import { afterMessages } from '../after-messages.js';
 import { compiledFile } from '../compiled-file.js';
+import { isOwnEntry, refuseEndlessNesting } from '../start/endless-nesting.js';
+import { type Surroundings, surroundingsOf } from '../start/surroundings.js';
 import { MessageReader, toBytes } from './frame-bytes.js';
 import { LinkLeaseFile } from './lease-file.js';
 import { MessageFile, openMessageFile } from './message-file.js';
-import { DOWN, LIFELINE, UP } from './pipe-descriptors.js';
-import { preloadFlags } from './preload.js';
+import { DOWN, LIFELINE, UP, workerProcess } from './pipe-descriptors.js';
+import { HAS_GROUP, preloadFlags } from './preload.js';
 
 /** How long this thread may stay awake for an answer, in ms. To wake it takes longer than a short call. */
 const SPIN_MS = 0.05;
@@ -73,24 +77,29 @@ class WorkerProcess implements WorkerCarrier {
   }
 
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
+    if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
+    const file = compiledFile(source.url);
+    refuseEndlessNesting(file);
+    const surroundings = surroundingsOf(options, true);
     const leases = this.leaseFile.open();
     const messages = openMessageFile();
     this.messageFile = messages === undefined ? undefined : new MessageFile(messages, 'pool');
     let child: ChildProcess;
     try {
-      child = start(source, options, [leases, messages ?? 'ignore']);
+      child = start(file, options, surroundings, [leases, messages ?? 'ignore']);
     } catch (error) {
       this.closeFiles();
       throw error;
     }
     // Without one, it has no pipes either, and cannot be used.
     if (child.pid !== undefined) this.child = child;
-    this.listen(child, options, events);
+    this.listen(child, surroundings, events);
     const { logs, worker } = options;
     return {
       hear: this.child && worker !== undefined ? logs?.takeOver(worker, child) : undefined,
       post: (message) => this.post(message),
       async terminate() {
+        if (child.exitCode === null && child.signalCode === null) killGroup(child);
         child.kill('SIGKILL');
       },
       keepProcessAlive: (keeps) => {
@@ -113,7 +122,7 @@ class WorkerProcess implements WorkerCarrier {
     if (down?.writable) down.write(bytes);
   }
 
-  private listen(child: ChildProcess, options: ThreadOptions, events: ThreadEvents): void {
+  private listen(child: ChildProcess, { cwd }: Surroundings, events: ThreadEvents): void {
     let end: { readonly code: number | null; readonly signal: NodeJS.Signals | null } | undefined;
     let timer: NodeJS.Timeout | undefined;
     let hasClosed = false;
@@ -131,7 +140,6 @@ class WorkerProcess implements WorkerCarrier {
       // It did not start, so there is no `exit`.
       if (this.child) return;
       // Node says that its own program is missing.
-      const { cwd } = options;
       const isMissing = cwd !== undefined && !existsSync(cwd);
       this.fatal = { error: isMissing ? new Error(`there is no folder ${cwd} (cwd)`, { cause: error }) : error };
       end = { code: null, signal: null };
@@ -157,8 +165,9 @@ class WorkerProcess implements WorkerCarrier {
 
     child.once('exit', (code, signal) => {
       end = { code, signal };
+      killGroup(child);
       clearTimeout(timer);
-      // A process that the worker has started may hold a pipe open.
+      // A process that has left the group may hold a pipe open.
       timer = setTimeout(finish, CLOSED_MS);
     });
     // All that it has sent and printed has arrived.
@@ -174,20 +183,43 @@ class WorkerProcess implements WorkerCarrier {
   }
 }
 
-function start(source: WorkerSource, options: ThreadOptions, files: (number | 'ignore')[]): ChildProcess {
-  if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
-  const { env = process.env, execArgv = inheritedFlags(process.execArgv), resourceLimits, cwd } = options;
+function start(
+  file: URL,
+  options: ThreadOptions,
+  { flags, env, cwd }: Surroundings,
+  files: (number | 'ignore')[],
+): ChildProcess {
   const output = options.logs ? 'pipe' : 'inherit';
-  const flags = [...execArgv, ...limitFlags(resourceLimits), ...preloadFlags];
+  // A worker of the same file is no program.
+  const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
+  const args = [
+    ...flags.flat(),
+    ...limitFlags(options.resourceLimits),
+    ...preloadFlags(isProgram),
+    fileURLToPath(file),
+  ];
+  // The program of Electron is Node only with this variable.
+  if (process.versions.electron) env.ELECTRON_RUN_AS_NODE = '1';
   // Loaded only now, because most pools have no processes.
   const { spawn } = process.getBuiltinModule('node:child_process');
-  return spawn(process.execPath, [...flags, fileURLToPath(compiledFile(source.url))], {
+  return spawn(process.execPath, args, {
+    __proto__: null,
     cwd,
-    // The program of Electron is Node only with this variable.
-    env: { ...env, ...(process.versions.electron && { ELECTRON_RUN_AS_NODE: '1' }) },
+    env,
+    // Signals of the terminal then reach neither the worker nor its commands.
+    detached: HAS_GROUP,
     stdio: ['ignore', output, output, 'pipe', 'pipe', 'pipe', ...files],
     windowsHide: true,
-  });
+  } as SpawnOptions);
+}
+
+/** Kills all that a worker has started. Later than at its exit, the number could be that of another group. */
+function killGroup({ pid }: ChildProcess): void {
+  try {
+    if (HAS_GROUP && pid) process.kill(-pid, 'SIGKILL');
+  } catch {
+    // Nothing is left in it.
+  }
 }
 
 const CLOSED = 'closed its connection to the pool';
@@ -201,21 +233,9 @@ const HINTS: Partial<Record<NodeJS.Signals, string>> = {
 const killedBy = (signal: NodeJS.Signals | null): Killed | undefined =>
   signal ? { signal, what: `was killed by ${signal}${HINTS[signal] ?? ''}` } : undefined;
 
-/** Flags that say what the process of the pool runs and where, or that open a port that it uses. */
-const NOT_INHERITED = /^(-(e|p|pe|i|c)?$|--(eval|print|check|interactive|input-type|inspect|watch|hot|test|cwd)\b)/;
-
-function inheritedFlags(flags: readonly string[]): string[] {
-  let isInherited = true;
-  return flags.filter((flag) => {
-    // A value that follows its flag goes with it.
-    if (flag.startsWith('-')) isInherited = !NOT_INHERITED.test(flag);
-    return isInherited;
-  });
-}
-
 /** The flags of V8 for the limits that a thread gets as an option. */
 function limitFlags(limits: ResourceLimits | undefined): string[] {
-  const { maxOldGenerationSizeMb: oldMb, maxYoungGenerationSizeMb: youngMb, stackSizeMb } = limits ?? {};
+  const { maxOldGenerationSizeMb: oldMb, maxYoungGenerationSizeMb: youngMb, stackSizeMb } = asGiven(limits);
   return [
     ...(oldMb ? [`--max-old-space-size=${Math.ceil(oldMb)}`] : []),
     // The young generation has three semi-spaces.

@@ -1,0 +1,19 @@
+/** Whether an object has this property only from `Object.prototype`, where a flaw in any package can put it. */
+export function isPolluted(given: object, name: PropertyKey): boolean {
+  if (!(name in Object.prototype)) return false;
+  let owner: object | null = given;
+  while (owner && !Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
+  return owner === Object.prototype;
+}
+
+const NOTHING: object = /* @__PURE__ */ Object.create(null);
+
+/** Returns an object that inherits nothing. It is faster than one without a prototype, which V8 keeps as a dictionary. */
+export const bareObject = <O>(): O => Object.create(NOTHING);
+
+export const optionOf = (given: object, name: PropertyKey): unknown =>
+  isPolluted(given, name) ? undefined : Reflect.get(given, name);
+
+/** Shows the options of an object as `checkAll` reads them, but without defaults. It lists no names, so it cannot be spread. */
+export const asGiven = <O extends object>(given: O | undefined): Partial<O> =>
+  new Proxy(Object.create(null), { get: (_, name) => optionOf(Object(given), name) });

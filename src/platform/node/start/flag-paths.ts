@@ -1,0 +1,122 @@
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { isAbsolute, join, resolve } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { isSingleExecutable } from '../unsupported-options.js';
+
+/** A flag of Node, with its value if that is a word of its own. */
+export type Flag = readonly [string, ...string[]];
+
+/** Where the paths in flags may start. The likeliest folder comes first. */
+export type Folders = readonly [string, ...string[]];
+
+export function toFlags(words: readonly string[]): Flag[] {
+  const flags: [string, ...string[]][] = [];
+  for (const word of words) {
+    const last = flags.at(-1);
+    if (last && !word.startsWith('-')) last.push(word);
+    else flags.push([word]);
+  }
+  return flags;
+}
+
+/** Reads `NODE_OPTIONS`, where only double quotes count, and backslashes only between them. */
+export const parseFlags = (text = ''): Flag[] =>
+  toFlags(
+    (text.match(/(?:"(?:\\.|[^"\\])*"|[^ "])+/g) ?? []).map((word) =>
+      word.replace(/"((?:\\.|[^"\\])*)"/g, (_, quoted: string) => quoted.replace(/\\(.)/g, '$1')),
+    ),
+  );
+
+export const printFlags = (flags: readonly Flag[]): string =>
+  flags
+    .flat()
+    .map((word) => (/[ "]/.test(word) ? `"${word.replace(/["\\]/g, '\\$&')}"` : word))
+    .join(' ');
+
+export const nameOf = ([word]: Flag): string => word.replace(/=.*/s, '');
+
+const IMPORTS = /^--(import|(experimental-)?loader)$/;
+const REQUIRES = /^(-r|--require|--preload)$/;
+const READS =
+  /^--(env-file|(experimental-)?config(-file)?|experimental-policy|openssl-config|icu-data-dir|snapshot-blob)$/;
+/** These paths need not exist. */
+const MAY_USE =
+  /^--(env-file-if-exists|allow-fs-(read|write)|localstorage-file|redirect-warnings|tls-keylog|.*-dir(ectory)?)$/;
+
+/**
+ * Returns a flag that names the same file in `here` as it does in the first of `folders` that has one. A flag that needs no
+ * change is returned itself.
+ */
+export function anchored(flag: Flag, folders: Folders, here: string): Flag {
+  const name = nameOf(flag);
+  const value = flag[1] ?? flag[0].slice(name.length + 1);
+  if (!value || value === '*' || isAbsolute(value)) return flag;
+  const isImport = IMPORTS.test(name);
+  let path: string | undefined;
+  if (isImport || REQUIRES.test(name)) path = anchoredModule(value, isImport && !process.versions.bun, folders, here);
+  else if (READS.test(name)) path = anchoredFile(value, folders);
+  else if (MAY_USE.test(name)) path = resolve(folders[0], value);
+  if (path === undefined) return flag;
+  return flag.length > 1 ? [name, path] : [`${name}=${path}`];
+}
+
+export const anchoredFile = (file: string, folders: Folders): string =>
+  resolve(folders.find((folder) => attempt(() => existsSync(resolve(folder, file)))) ?? folders[0], file);
+
+/** Returns undefined if `here` finds the same module, or if no folder has it. */
+function anchoredModule(specifier: string, isImport: boolean, folders: Folders, here: string): string | undefined {
+  if (URL.canParse(specifier)) return undefined;
+  const find = (folder: string) => attempt(() => (isImport ? imported : required)(specifier, folder));
+  if (isRelative(specifier)) return folders.map(find).find(Boolean);
+  const from = folders.find((folder) => installedAt(specifier, folder)) ?? folders[0];
+  const installed = installedAt(specifier, from);
+  return from === here || (installed && installed === installedAt(specifier, here)) ? undefined : find(from);
+}
+
+const isRelative = (specifier: string): boolean => /^\.\.?([/\\]|$)/.test(specifier);
+
+const requireIn = (folder: string): NodeJS.Require => createRequire(join(folder, 'flags.js'));
+
+const required = (specifier: string, folder: string): string => requireIn(folder).resolve(specifier);
+
+/** Returns the `node_modules` in which a folder finds the package of a specifier. */
+function installedAt(specifier: string, folder: string): string | undefined {
+  const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1);
+  return requireIn(folder)
+    .resolve.paths(specifier)
+    ?.find((modules) => attempt(() => existsSync(join(modules, ...name))));
+}
+
+const importedPackages = new Map<string, string | undefined>();
+
+function imported(specifier: string, folder: string): string | undefined {
+  if (isRelative(specifier)) {
+    const url = new URL(specifier, pathToFileURL(join(folder, 'flags.js')));
+    return existsSync(fileURLToPath(url)) ? url.href : undefined;
+  }
+  const key = `${folder}\0${specifier}`;
+  if (importedPackages.has(key) || isSingleExecutable()) return importedPackages.get(key);
+  // `require` may choose another file of a package, and only a process in that folder can say which one `import` does.
+  const program = `process.stdout.write(import.meta.resolve(${JSON.stringify(specifier)}))`;
+  const { stdout } = process
+    .getBuiltinModule('node:child_process')
+    .spawnSync(process.execPath, ['--input-type=module', '-e', program], {
+      __proto__: null,
+      cwd: folder,
+      env: { __proto__: null, ELECTRON_RUN_AS_NODE: '1' },
+      timeout: 10_000,
+      windowsHide: true,
+    } as object);
+  return importedPackages.set(key, String(stdout ?? '') || undefined).get(key);
+}
+
+/** Returns undefined if a file is missing, or if this process may not look at it. */
+export function attempt<V>(look: () => V): V | undefined {
+  try {
+    return look();
+  } catch {
+    return undefined;
+  }
+}

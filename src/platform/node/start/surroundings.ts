@@ -1,0 +1,83 @@
+import { existsSync } from 'node:fs';
+import { dirname, isAbsolute, resolve } from 'node:path';
+import process from 'node:process';
+import type { Origin, ThreadOptions } from '../../platform-types.js';
+import {
+  anchored,
+  anchoredFile,
+  attempt,
+  type Flag,
+  type Folders,
+  nameOf,
+  parseFlags,
+  printFlags,
+  toFlags,
+} from './flag-paths.js';
+
+type Env = Record<string, string | undefined>;
+
+/** What a worker starts with. No path in it depends on the working directory. */
+export interface Surroundings {
+  readonly flags: readonly Flag[];
+  /** Without a prototype, because Node passes inherited properties on. */
+  readonly env: Env;
+  /** Undefined: that of this process. */
+  readonly cwd: string | undefined;
+}
+
+const workingFolder = (): string | undefined => attempt(() => process.cwd());
+
+/** Node does not say in which folder it was started. This is the earliest that can be known. Deno would ask for a permission. */
+const importedIn = /* @__PURE__ */ (() => (process.versions.deno ? undefined : workingFolder()))();
+
+/** Notes where a pool is opened, so that all its workers start alike. */
+export const noteOrigin = (isolation?: string): Origin => ({
+  folder: process.versions.deno && isolation !== 'process' ? undefined : workingFolder(),
+  first: undefined,
+});
+
+/** The folders in which this process may have been started, in case it has left that one before it imported this file. */
+function launchFolders(opened: string): Folders {
+  const { PWD } = process.env;
+  const folders: [string, ...string[]] = [importedIn ?? opened, ...(PWD && isAbsolute(PWD) ? [PWD] : [])];
+  for (let path = process.argv[1] ?? ''; isAbsolute(path) && path !== dirname(path); path = dirname(path)) {
+    folders.push(dirname(path));
+  }
+  return folders;
+}
+
+/** Flags that say what the process of the pool runs and where, or that open a port that it uses. */
+const NOT_INHERITED = /^(-(e|p|pe|i|c)?$|--(eval|print|check|interactive|input-type|inspect|watch|hot|test|cwd)\b)/;
+
+export const inheritedFlags = (words: readonly string[]): Flag[] =>
+  toFlags(words).filter(([word]) => !NOT_INHERITED.test(word));
+
+/** Returns what the first worker of a pool has started with, or will. */
+export function surroundingsOf(options: ThreadOptions, isProcess: boolean): Surroundings {
+  const { origin = noteOrigin() } = options;
+  origin.first ??= { env: Object.assign(Object.create(null), process.env), execArgv: [...process.execArgv] };
+  const { first } = origin;
+  const now = workingFolder();
+  const opened = origin.folder ?? now ?? '/';
+  const home = resolve(opened, options.cwd ?? '');
+  const moves = options.cwd !== undefined || (isProcess && origin.folder && home !== now && existsSync(home));
+  const cwd = moves ? home : undefined;
+
+  const launch = launchFolders(opened);
+  const foldersOf = (isGiven: boolean): Folders => (isGiven ? [home, opened, ...launch] : [...launch, opened]);
+  const anchor = (flags: readonly Flag[], isGiven: boolean): Flag[] =>
+    flags.map((flag) => anchored(flag, foldersOf(isGiven), cwd ?? now ?? opened));
+
+  const env: Env = Object.assign(Object.create(null), options.env ?? first.env);
+  const inEnv = parseFlags(env.NODE_OPTIONS);
+  const anchoredInEnv = anchor(inEnv, env.NODE_OPTIONS !== first.env.NODE_OPTIONS);
+  if (anchoredInEnv.some((flag, at) => flag !== inEnv[at])) env.NODE_OPTIONS = printFlags(anchoredInEnv);
+  if (isProcess && env.NODE_EXTRA_CA_CERTS)
+    env.NODE_EXTRA_CA_CERTS = anchoredFile(env.NODE_EXTRA_CA_CERTS, foldersOf(false));
+
+  if (options.execArgv) return { flags: anchor(toFlags(options.execArgv), true), env, cwd };
+  // The environment has their variables already, even if the files have changed since.
+  const isRead = (flag: Flag): boolean => isProcess && !options.env && nameOf(flag).startsWith('--env-file');
+  const flags = inheritedFlags(first.execArgv).filter((flag) => !isRead(flag));
+  return { flags: anchor(flags, false), env, cwd };
+}
