@@ -14,7 +14,8 @@ type Named = { default: typeof named };
 type Batch = { default: typeof batch };
 
 // Every option has a place: at the controller or at the hosts. But a host has the slots that it announced, and no spare ones.
-type OfHosts = keyof ServeWorkersOptions | 'spareWorkers';
+// And tasks wait for hosts without a limit.
+type OfHosts = keyof ServeWorkersOptions | 'spareWorkers' | 'outageTimeout';
 expectTypeOf<Exclude<keyof WorkerPoolOptions<1, 2>, keyof NatsPoolOptions<1, 2> | OfHosts>>().toBeNever();
 expectTypeOf<Exclude<keyof OpenPoolOptions, keyof OpenNatsPoolOptions | OfHosts>>().toBeNever();
 
