@@ -17,7 +17,9 @@ const LEAVE_MS = 5_000;
  */
 export function runApart(plan, { stallMs = 30_000, progress } = {}) {
   return new Promise((resolve) => {
-    const child = fork(CHILD, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'], execArgv: [] });
+    // The faults of a lasting pool cause warnings on purpose.
+    const execArgv = plan.lasting ? ['--no-warnings'] : [];
+    const child = fork(CHILD, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'], execArgv });
     let report;
     let why;
     let timer;

@@ -3,8 +3,13 @@
 //   npm run chaos -- --seed 1 --tasks 5000 --seeds 20   seeds 1 to 20
 //   npm run chaos -- --minutes 10                       as many seeds as there is time for
 //   npm run chaos -- --isolation process                with worker processes, which also crash
+//   npm run chaos -- --lasting threads,hosts --seeds 20 sick workers, outages and resizing on an open pool
+//   npm run chaos -- --soak 30                          the same for 30 minutes, on pools that stay open
 import { parseArgs } from 'node:util';
 import { runApart } from './apart.mjs';
+import { runSeeds } from './lasting/seeds.mjs';
+import { KINDS } from './lasting/site.mjs';
+import { soak } from './lasting/soak.mjs';
 import { planOf } from './plan.mjs';
 import { describe, history, isExact, note, tableOf, verdict } from './report.mjs';
 import { shrink } from './shrink.mjs';
@@ -18,6 +23,8 @@ const { values } = parseArgs({
     seeds: { type: 'string' },
     minutes: { type: 'string' },
     isolation: { type: 'string', default: 'thread' },
+    lasting: { type: 'string' },
+    soak: { type: 'string' },
   },
 });
 
@@ -40,6 +47,19 @@ if (minutes !== undefined && !(minutes > 0)) wholeNumber('minutes', values.minut
 const most =
   values.seeds === undefined ? (minutes ? Number.POSITIVE_INFINITY : 1) : wholeNumber('seeds', values.seeds, 1);
 const until = minutes ? performance.now() + minutes * 60_000 : Number.POSITIVE_INFINITY;
+
+if (values.lasting !== undefined || values.soak !== undefined) {
+  const kinds = values.lasting?.split(',') ?? KINDS;
+  if (kinds.some((kind) => !KINDS.includes(kind))) {
+    console.error(`--lasting takes some of ${KINDS}: got ${values.lasting}`);
+    process.exit(2);
+  }
+  const passed =
+    values.soak === undefined
+      ? await runSeeds(kinds, first, wholeNumber('seeds', values.seeds ?? '1', 1))
+      : await soak(kinds, first, wholeNumber('soak', values.soak, 1));
+  process.exit(passed ? 0 : 1);
+}
 
 const total = { seeds: 0, exact: 0, tasks: 0, lost: 0, retried: 0 };
 let failure;

@@ -10,6 +10,13 @@ it.each([1, 2, 3, 6])(
   },
 );
 
+it.each(['threads', 'processes'])(
+  'an open pool of %s outlives sick workers, outages and resizing, and its crew is whole at the end',
+  async (lasting) => {
+    expect((await runApart({ lasting, seed: 1 })).violations).toEqual([]);
+  },
+);
+
 it('foretells the same from the same seed', () => {
   expect(planOf(5, 100)).toEqual(planOf(5, 100));
 });

@@ -21,7 +21,7 @@ export function planOf(seed, kills) {
 }
 
 /** Returns a random number generator that repeats its numbers for the same seed (mulberry32). */
-function seeded(seed) {
+export function seeded(seed) {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

@@ -1,0 +1,115 @@
+// Gives tasks to a site, and checks that each has exactly one outcome.
+import { setTimeout as pause } from 'node:timers/promises';
+import { SIZE } from './site.mjs';
+
+/** Time without an outcome after which the pool hangs. */
+const STALL_MS = 30_000;
+/** Time for a crew to become whole. It is above the longest backoff. */
+const HEAL_MS = 120_000;
+const CALLERS = 64;
+
+export const RETRY = { attempts: 3 };
+
+/** The ways to hand tasks to a pool, as options of a stream. `run` makes a call for each task. */
+export const WAYS = { run: undefined, stream: {}, ordered: { ordered: true }, keyed: { key: ({ id }) => id % 37 } };
+
+export function check(holds, violation) {
+  if (!holds) throw new Error(violation);
+}
+
+/** The messages of an error and of its causes. */
+export const textOf = (error) => (error ? `${error}${error.cause ? ` ← ${textOf(error.cause)}` : ''}` : '');
+
+/**
+ * Runs `count` tasks. Rejects if the pool hangs, or if an outcome is missing, doubled, wrong or too early.
+ *
+ * @param {object} site
+ * @param {object} job
+ * @param {number} job.count
+ * @param {keyof typeof WAYS} [job.way]
+ * @param {{ attempts: number }} [job.retry]
+ * @param {(n: number) => object | undefined} [job.taskAt] what the nth task does, from 0: see the worker
+ * @param {(settled: number) => void} [job.onSettled] is called after each outcome
+ * @returns {Promise<{ failures: Map<number, Error>, workers: Set<string> }>} the errors by n, and who gave results
+ */
+export async function work(site, { count, way = 'run', retry, taskAt, onSettled }) {
+  const { pool, tally } = site;
+  const first = tally.calls;
+  tally.calls += count;
+  const seen = new Uint8Array(count);
+  const failures = new Map();
+  const workers = new Set();
+  let settled = 0;
+  let stall;
+  const stalled = new Promise((_, reject) => {
+    stall = setTimeout(() => reject(new Error(`hangs after ${settled} of ${count}: ${site.status}`)), STALL_MS);
+  });
+
+  const book = ({ task, status, value, error, reason }) => {
+    const n = task.id - first;
+    check(seen[n]++ === 0, `task ${n} has a second outcome`);
+    check(status !== 'cancelled', `task ${n} was cancelled: ${textOf(reason)}`);
+    check(way !== 'ordered' || n === settled, `task ${n} came in place ${settled}`);
+    tally[status]++;
+    if (status === 'failed') failures.set(n, error);
+    else {
+      check(value.id === task.id, `task ${n} has the result of task ${value.id - first}`);
+      check(!value.isEarly, `task ${n} ran again before the ${task.waitMs} ms that it had asked for`);
+      workers.add(value.by);
+    }
+    stall.refresh();
+    settled++;
+    onSettled?.(settled);
+  };
+  const tasks = (function* () {
+    // Some tasks take time, so that a worker that fails at once is the one that is free.
+    for (let n = 0; n < count; n++) yield { id: first + n, ms: n % 50 === 0 ? 1 : 0, ...taskAt?.(n) };
+  })();
+  const caller = async () => {
+    for (const task of tasks) {
+      const outcome = await pool.run(task, { retry }).then(
+        (value) => ({ task, status: 'done', value }),
+        (error) => ({ task, status: 'failed', error }),
+      );
+      book(outcome);
+    }
+  };
+
+  const ended =
+    way === 'run'
+      ? Promise.all(Array.from({ length: CALLERS }, caller))
+      : pool.outcomes(tasks, { ...WAYS[way], retry }).forEach(book);
+  await Promise.race([ended, stalled]).finally(() => clearTimeout(stall));
+  check(settled === count, `${count - settled} of ${count} tasks have no outcome`);
+  return { failures, workers };
+}
+
+/** Checks that the tasks with these numbers have failed, and no others. */
+export function expectFailures({ failures }, expected = []) {
+  const others = [...failures].filter(([n]) => !expected.includes(n));
+  const [n, error] = others[0] ?? [];
+  check(others.length === 0, `${others.length} good tasks failed, first task ${n}: ${textOf(error)}`);
+  const spared = expected.filter((each) => !failures.has(each));
+  check(spared.length === 0, `tasks ${spared} have not failed`);
+}
+
+/** Calls `look` until it returns no complaint. */
+export async function eventually(look) {
+  const until = performance.now() + HEAL_MS;
+  for (let complaint = await look(); complaint; complaint = await look()) {
+    check(performance.now() < until, `after ${HEAL_MS / 1_000} s, ${complaint}`);
+    await pause(20);
+  }
+}
+
+/** Waits until the crew is whole: in one round of slow calls, each of `size` workers answers, and no call fails. */
+export function whole(site, size = SIZE) {
+  const count = 2 * size * site.shape.concurrency;
+  return eventually(async () => {
+    // A pool can tell a sick worker from a bad task only by a retry. A round without one shows whether any is left.
+    await work(site, { count, retry: RETRY, taskAt: () => ({ ms: 2 }) });
+    const { failures, workers } = await work(site, { count, taskAt: () => ({ ms: 10 }) });
+    if (failures.size > 0) return `calls still fail: ${textOf([...failures.values()][0])}`;
+    return workers.size !== size && `${workers.size} workers answer instead of ${size}: ${site.status}`;
+  });
+}
