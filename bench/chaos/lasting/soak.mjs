@@ -20,7 +20,7 @@ const sum = (values) => values.reduce((total, value) => total + value, 0);
 /** Prints a sample each minute and a verdict at the end. Returns whether the soak has passed. */
 export async function soak(kinds, seed, minutes) {
   const warnings = {};
-  process.removeAllListeners('warning').on('warning', ({ code }) => (warnings[code] = (warnings[code] ?? 0) + 1));
+  process.removeAllListeners('warning').on('warning', ({ name }) => (warnings[name] = (warnings[name] ?? 0) + 1));
   const before = await footprint();
   const lives = [];
   for (const [at, kind] of kinds.entries()) {

@@ -4,8 +4,8 @@ import { SIZE } from './site.mjs';
 
 /** Time without an outcome after which the pool hangs. */
 const STALL_MS = 30_000;
-/** Time for a crew to become whole. It is above the longest backoff. */
-const HEAL_MS = 120_000;
+/** Time for a crew to become whole. A host that falls sick again and again is set aside for up to five minutes. */
+const HEAL_MS = 330_000;
 const CALLERS = 64;
 
 export const RETRY = { attempts: 3 };
@@ -96,9 +96,11 @@ export function expectFailures({ failures }, expected = []) {
 /** Calls `look` until it returns no complaint. */
 export async function eventually(look) {
   const until = performance.now() + HEAL_MS;
+  let pauseMs = 10;
   for (let complaint = await look(); complaint; complaint = await look()) {
     check(performance.now() < until, `after ${HEAL_MS / 1_000} s, ${complaint}`);
-    await pause(20);
+    await pause(pauseMs);
+    pauseMs = Math.min(400, 1.5 * pauseMs);
   }
 }
 
