@@ -5,13 +5,13 @@ import type { Task } from '../../src/base/contract/task.js';
 import type { PlanState } from '../../src/dispatch/plan/model/plan-state.js';
 import { FifoQueue } from '../../src/dispatch/queue/fifo-queue.js';
 import { arbitraryWorld } from '../support/model/arbitrary-world.js';
-import { copyPlan, tasksIn } from '../support/model/copy-plan.js';
+import { copyPlan, endsOf, tasksIn } from '../support/model/copy-plan.js';
 import { dueMoves, make, mishaps } from '../support/model/moves.js';
 import { World } from '../support/model/world.js';
 import { runs } from '../support/property-runs.js';
 
 /** Fields that `plan` never changes: the user's values and finished attempts. */
-const FROZEN = new Set(['value', 'history']);
+const FROZEN = new Set(['value', 'history', 'failedWindows']);
 const isTask = (object: unknown): object is Task => Object.hasOwn(object as object, 'queuedAt');
 const isTerms = (object: object): boolean => 'graceMs' in object;
 
@@ -43,12 +43,14 @@ const unfolded = (plan: PlanState) => ({
   ...plan,
   changed: [idsIn(plan.changed.feeds), idsIn(plan.changed.workers)],
   unranked: idsIn(plan.unranked),
+  restingFeeds: idsIn([...plan.restingFeeds]),
   feedRanking: inOrder(plan.feedRanking),
   accountRanking: inOrder(plan.accountRanking),
   heldBack: inOrder(plan.heldBack),
   feeds: [...plan.feeds.values()].map((feed) => ({
     ...feed,
     queue: tasksIn(feed.queue),
+    rests: feed.rests && { ...feed.rests, ends: endsOf(feed.rests) },
     families: feed.families.map((task) => task),
   })),
 });

@@ -162,8 +162,8 @@ describe('the heap', () => {
     return { asked, told: worker.outcomes.map(({ memory }) => memory?.heapMb) };
   };
 
-  test('is told with outcomes, and looked at every 100 ms at most', () => {
-    expect(measured(true)).toEqual({ asked: 3, told: [40, undefined, undefined, 41, undefined, 42] });
+  test('is looked at once at the start, then told with outcomes every 100 ms at most', () => {
+    expect(measured(true)).toEqual({ asked: 4, told: [41, undefined, undefined, 42, undefined, 43] });
   });
 
   test('is not looked at where nobody wants to know', () => {
