@@ -19,8 +19,8 @@ const sum = (values) => values.reduce((total, value) => total + value, 0);
 
 /** Prints a sample each minute and a verdict at the end. Returns whether the soak has passed. */
 export async function soak(kinds, seed, minutes) {
-  const warnings = {};
-  process.removeAllListeners('warning').on('warning', ({ name }) => (warnings[name] = (warnings[name] ?? 0) + 1));
+  let warnings = 0;
+  process.removeAllListeners('warning').on('warning', () => warnings++);
   const before = await footprint();
   const lives = [];
   for (const [at, kind] of kinds.entries()) {
@@ -79,7 +79,7 @@ export async function soak(kinds, seed, minutes) {
     violations.push(textOf(error));
     await Promise.allSettled(sites.map((site) => site.end('terminate')));
   }
-  console.log(`warnings: ${JSON.stringify(warnings)}`);
+  console.log(`${number(warnings)} warnings`);
   for (const violation of violations) console.log(verdict(false, `→ ${violation}`));
   const passed = violations.length === 0;
   const calls = sum(sites.map(({ tally }) => tally.calls));
