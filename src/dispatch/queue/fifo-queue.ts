@@ -1,5 +1,6 @@
 import type { Task } from '../../base/contract/task.js';
 import type { TaskQueue } from '../../base/contract/task-queue.js';
+import { NO_KEY } from '../../base/task-marks.js';
 import { TaskHeap } from './task-heap.js';
 import { TaskList } from './task-list.js';
 
@@ -38,8 +39,8 @@ export class FifoQueue implements TaskQueue {
     return this.waiting.takeUpTo(Math.max(0, Math.min(count, fresh)));
   }
 
-  rest(_key: unknown, isResting: boolean): void {
-    this.isResting = isResting;
+  rest(key: unknown, isResting: boolean): void {
+    if (key === NO_KEY) this.isResting = isResting;
   }
 
   settled(): void {

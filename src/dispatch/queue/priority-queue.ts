@@ -1,6 +1,6 @@
 import type { Task } from '../../base/contract/task.js';
 import type { TaskQueue } from '../../base/contract/task-queue.js';
-import { LEVEL_MS } from '../../base/task-marks.js';
+import { LEVEL_MS, NO_KEY } from '../../base/task-marks.js';
 import { TaskHeap } from './task-heap.js';
 import { TaskList } from './task-list.js';
 
@@ -67,8 +67,8 @@ export class PriorityQueue implements TaskQueue {
     return taken;
   }
 
-  rest(_key: unknown, isResting: boolean): void {
-    this.isResting = isResting;
+  rest(key: unknown, isResting: boolean): void {
+    if (key === NO_KEY) this.isResting = isResting;
   }
 
   settled(): void {

@@ -95,6 +95,16 @@ describe('RetryAfterError', () => {
     expect(begun.sort()).toEqual(['a1!@0', 'a1!@1', 'a2@1', 'b@0', 'c@0', 'd@0']);
   });
 
+  test.each([0, 1])('of a key leaves a queue of calls without a key alone, with priority %d', async (priority) => {
+    const { begun, solve } = service();
+    const pool = open(solve);
+    await settled(pool.run('w', { priority }));
+    const first = pool.run('a!', { key: 'a' });
+    await pass(100);
+    await settled(first, pool.run('b'));
+    expect(begun).toEqual(['w@0', 'a!@0', 'b@0', 'a!@1']);
+  });
+
   test('ends with the longest of the rests that were asked for', async () => {
     const times: number[] = [];
     const pool = open(
