@@ -80,6 +80,19 @@ describe('RetryAfterError', () => {
     expect(begun.sort()).toEqual(['a!@0', 'b@1', 'c@1', 'd@1', 'k@0', 'w@0']);
   });
 
+  test.each([
+    [{}, { id: 'b' }],
+    [{}, { affinity: 'b' }],
+    [{ id: 'a' }, {}],
+  ])('of a call with %o also rests the first call with %o', async (ofFirst, ofSecond) => {
+    const { begun, solve } = service();
+    const pool = open(solve);
+    const first = pool.run('a!', ofFirst);
+    await pass(100);
+    await settled(first, pool.run('b', ofSecond));
+    expect(begun.sort()).toEqual(['a!@0', 'a!@1', 'b@1']);
+  });
+
   test('of a call with a key rests no other calls', async () => {
     const { begun, solve } = service();
     const pool = open(solve);

@@ -16,6 +16,7 @@ import { newResultOrder } from '../model/result-order.js';
 import { seedEstimate } from '../model/task-cost.js';
 import { Families } from '../model/task-families.js';
 import { rankCalls } from '../rules/call-priority.js';
+import { joinRests } from '../rules/rests.js';
 
 /**
  * Opens a feed. On a tie, a new feed goes before the feed that was served last, but after feeds that have waited
@@ -31,6 +32,7 @@ export function openFeed(state: PlanState, config: FeedConfig): void {
   widen(state, feed, state.addedSlots);
   seedEstimate(state, feed);
   state.feeds.set(feed.id, feed);
+  if (state.restingFeeds.size > 0) joinRests(state, feed);
   markFeedChanged(state, feed);
 }
 

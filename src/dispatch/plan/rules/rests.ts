@@ -20,6 +20,22 @@ export const newRests = (): Rests => ({
   keys: new Map(),
 });
 
+/** The calls of one solver may be in several feeds. */
+const restTogether = (a: Feed, b: Feed): boolean =>
+  a.maxUnsettled === 0 && b.maxUnsettled === 0 && a.solver === b.solver;
+
+/** Lets a new feed of calls share the rests that began before it was opened. */
+export function joinRests(state: PlanState, feed: Feed): void {
+  const other = [...state.restingFeeds].find((each) => restTogether(feed, each));
+  if (!other?.rests) return;
+  const { ends, keys } = other.rests;
+  for (let place = 0; place < ends.size; place++) {
+    const end = ends.at(place);
+    // No worker has its tasks yet, so there is nothing to take back.
+    if (end && keys.get(end.task.key) === end.at) restKey(state, feed, end.task, end.at, []);
+  }
+}
+
 /** Handles a task whose solver has asked to run it again in `ms`. That is no attempt. Its key rests meanwhile. */
 export function postpone(
   state: PlanState,
@@ -31,10 +47,8 @@ export function postpone(
 ): void {
   // A timer lets the event loop turn, even if the solver asks for ever.
   const until = state.now + Math.max(1, ms);
-  // The calls of one solver may be in several feeds.
-  const isAlike = (other: Feed): boolean => other.maxUnsettled === 0 && other.solver === feed.solver;
-  for (const each of isAlike(feed) ? [...state.feeds.values()].filter(isAlike) : [feed])
-    restKey(state, each, task, until, commands);
+  const feeds = feed.maxUnsettled === 0 ? [...state.feeds.values()].filter((each) => restTogether(feed, each)) : [feed];
+  for (const each of feeds) restKey(state, each, task, until, commands);
   if (cannotRerun(feed, task)) return failAttempt(state, feed, task, failure, undefined, commands);
   settleCharge(state, feed, 1, failure.ranMs);
   releaseResultCredit(feed, task);
