@@ -7,7 +7,7 @@ import { ErrorSnapshot } from './error-snapshot.js';
 /** Knows whether a task has spoiled its worker, and so which failures are not the fault of their tasks. */
 export class Spoilage {
   isSpoiled = false;
-  /** Tasks that have asked for a fresh worker. Their next failure is their own. */
+  /** Tasks that have made a fresh worker necessary. Their next failure is their own. */
   private readonly asking = new Set<LeaseId>();
   private readonly welcome: WorkerInit;
   private readonly spoiled: (isBroken: boolean) => void;
@@ -30,6 +30,13 @@ export class Spoilage {
     if (this.isSpoiled && !this.asking.delete(lease)) (encoded[0] as EncodedPart).isExcused = true;
     if (encoded.some((part) => this.spoils(part))) this.spoil(true);
     return snapshot;
+  }
+
+  /** Looks at what a task has thrown after it was given up. Its failure, which is yet to come, is its own. */
+  dropped(lease: LeaseId, thrown: unknown): void {
+    if (!new ErrorSnapshot(thrown, this.welcome).encoded.some((part) => this.spoils(part))) return;
+    this.asking.add(lease);
+    this.spoil(true);
   }
 
   private spoils(part: EncodedPart): boolean {

@@ -42,8 +42,9 @@ export class IteratorEmitter extends ResultEmitter {
     this.finish(() => {
       try {
         this.iterator?.return?.();
-      } catch {
+      } catch (error) {
         // The reason for giving up is more useful than this error.
+        this.port.dropped(error);
       }
       this.port.failed(reason);
     });
@@ -94,11 +95,16 @@ export class AsyncIteratorEmitter extends ResultEmitter {
       let released: unknown = this.pending;
       try {
         if (this.iterator?.return) released = this.iterator.return();
-      } catch {
+      } catch (error) {
         // The reason for giving up is more useful than this error.
+        this.port.dropped(error);
       }
       if (released === undefined) failed();
-      else Promise.resolve(released).then(failed, failed);
+      else
+        Promise.resolve(released).then(failed, (error) => {
+          this.port.dropped(error);
+          failed();
+        });
     });
   }
 

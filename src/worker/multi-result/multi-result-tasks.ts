@@ -77,6 +77,7 @@ export class MultiResultTasks {
       },
       snapshot: (value, ahead) => snapshotResult(`result ${given + ahead}`, value, task.worker),
       snapshotError: (error) => task.worker.spoilage.failure(lease, error),
+      dropped: (error) => task.worker.spoilage.dropped(lease, error),
       pause(work) {
         runner.flushNow();
         env.later(work);

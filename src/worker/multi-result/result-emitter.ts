@@ -8,6 +8,8 @@ export interface EmitterPort {
   snapshot(value: unknown, ahead: number): unknown;
   /** Copies an error, for a later call of `failed`. */
   snapshotError(error: unknown): unknown;
+  /** Reports an error that came after the attempt was given up. It may have spoiled the worker. */
+  dropped(error: unknown): void;
   /** Sends buffered answers, lets waiting frames in, then calls `work`. */
   pause(work: () => void): void;
   /** Reports that the emitter waits for credit, or that it no longer does. */
@@ -85,7 +87,8 @@ export abstract class ResultEmitter {
   }
 
   protected fail(error: unknown): void {
-    this.finish(() => this.port.failed(error));
+    if (this.over) this.port.dropped(error);
+    else this.finish(() => this.port.failed(error));
   }
 
   /** Calls `how` unless the emitter is already over. */

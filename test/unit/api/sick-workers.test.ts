@@ -215,6 +215,22 @@ describe('a spoiled worker', () => {
     expect(deadLetters.next).toHaveBeenCalledOnce();
   });
 
+  it.each(['in a step', 'as it is closed'])('is made by a generator that traps after its timeout, %s', async (when) => {
+    const solve = spoiledBy(trap);
+    const pool = open(
+      async function* (task, context) {
+        try {
+          if (task === 10) await sleep(200);
+          yield task === 10 && when !== 'in a step' ? task : await solve(task, context);
+        } finally {
+          if (task === 10 && when !== 'in a step') await solve(task, context);
+        }
+      },
+      { size: 1 },
+    );
+    expect([(await solveAll(pool, 15, { timeout: 100 })).failed, started]).toEqual([[10], 2]);
+  });
+
   it('does not repeat a task beside the trap that must not run twice', async () => {
     const pool = open(spoiledBy(trap), { size: 1, concurrency: 2 });
     expect((await solveAll(pool, 14, { maxAttempts: 1 })).failed).toEqual([10, 11]);
