@@ -106,6 +106,16 @@ describe('a sick worker', () => {
     const pool = open(firstIsSick(10), { size: 2 }, () => started > 1 && sleep(500));
     expect((await solveAll(pool, 5, { retry })).failed).toEqual([]);
   });
+
+  it.each([0, 20_000])('stops failing tasks in an elastic crew of one, with %d ms between calls', async (ms) => {
+    const pool = open(firstIsSick(0), { size: { min: 1, max: 4 } }, () => sleep(50));
+    const failed: number[] = [];
+    for (const task of range(20)) {
+      await settled(pool.run(task, { retry }).catch(() => failed.push(task)));
+      await pass(ms);
+    }
+    expect(failed).toEqual([0, 1, 2]);
+  });
 });
 
 describe('a healthy worker', () => {

@@ -1,6 +1,7 @@
 import { type Feed, type PlanState, unsettled, type WorkerLedger } from './plan-state.js';
 import { remainingByRate } from './rate-limiter.js';
 import type { View } from './view.js';
+import { SICK_STREAK } from './worker-ledger.js';
 
 /** Updates the totals for the feeds and workers that have changed. */
 export function updateTotals(state: PlanState): void {
@@ -79,9 +80,16 @@ export const isQuiet = ({ totals }: View<Pick<PlanState, 'totals'>>): boolean =>
 
 /**
  * Returns how many workers the current tasks could use. Queued tasks do not count while a pause or the rate limit holds
- * them back.
+ * them back. If the only worker keeps failing, only a second one can tell whether it is sick.
  */
-export function wantedWorkers({ totals, paused, rateLimiter, concurrency, assigner }: PlanState): number {
+export function wantedWorkers(state: PlanState): number {
+  const wanted = workersForTasks(state);
+  if (wanted === 1 && state.workers.size === 1)
+    for (const { failures } of state.workers.values()) if (failures >= SICK_STREAK) return 2;
+  return wanted;
+}
+
+function workersForTasks({ totals, paused, rateLimiter, concurrency, assigner }: PlanState): number {
   if (assigner)
     return Math.ceil(assigner.wantedSlots(totals.ready, paused ? 0 : remainingByRate(rateLimiter)) / concurrency);
   const ready = paused ? 0 : Math.min(totals.ready, remainingByRate(rateLimiter));

@@ -75,6 +75,9 @@ export interface Abandonment {
 export const ABANDONED = 'abandoned';
 export type Abandoned = typeof ABANDONED;
 
+/** A worker with so many failures in a row gets no retry for lack of a better one, but is reported as sick. */
+export const SICK_STREAK = 8;
+
 /** Returns where a task has failed, alone or in a window, the earliest first. */
 export const failuresOf = ({ history = [], failedWindows }: Task): NonNullable<Task['failedWindows']> =>
   failedWindows ? [...failedWindows, ...history] : history;

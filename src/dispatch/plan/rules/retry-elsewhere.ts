@@ -5,13 +5,11 @@ import { markFeedChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { serves } from '../model/lanes.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
-import { failuresOf } from '../model/worker-ledger.js';
+import { failuresOf, SICK_STREAK } from '../model/worker-ledger.js';
 import { batchFor } from './batch-size.js';
 
 /** A retry waits for a better worker until that has been silent for this time in ms, plus that of two usual tasks. */
 export const RETRY_PATIENCE_MS = 2_000;
-/** A worker with so many failures in a row gets no retry for lack of a better one, but is reported as sick. */
-const SICK_STREAK = 8;
 /** Number of retries that are queued again for a free worker, if a policy decides how many it gets. */
 const PER_WINDOW = 256;
 
