@@ -24,6 +24,16 @@ function database(isUp = true) {
   return db;
 }
 
+/** A `setup` that works once. After that it fails, but only after a second. */
+function failingLate() {
+  let tries = 0;
+  return async (): Promise<void> => {
+    if (tries++ === 0) return;
+    await sleep(1_000);
+    throw new Error('no database');
+  };
+}
+
 const refused = { status: 'rejected', reason: { name: 'SpawnError', cause: { message: 'no database' } } };
 /** Each task needs a new worker, so an outage is felt at once. */
 const recycle = { afterTasks: 1, overlap: false };
@@ -245,6 +255,13 @@ describe('a host', () => {
       fleet.host({ worker: workerOn({ setup }), recycle });
       const results = await resultsOf(fleet.run(chores(10)));
       expect(results.sort()).toEqual(chores(10).map(({ name }) => name));
+    }));
+
+  it('leaves without an error if a setup fails meanwhile', () =>
+    withFleet(async (fleet) => {
+      const host = fleet.host({ worker: workerOn({ setup: failingLate() }), size: 2 });
+      await pass(500);
+      expect(await settle('it has left', [host.close()])).toMatchObject([{ status: 'fulfilled' }]);
     }));
 
   it('has its own size, but the pool has the rate', () =>

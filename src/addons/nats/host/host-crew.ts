@@ -150,7 +150,8 @@ export class HostCrew implements CrewEvents {
     this.observers.workerLost(id, loss);
     if (worker) this.relay.workerLost(worker, loss, running);
     if (loss.isPermanent) this.events.failed(new SpawnError(reason, { cause }));
-    else if (this.crew.isStopping)
+    // A worker that was lost in its `setup` had nothing to tear down.
+    else if (this.crew.isStopping && (!loss.atStart || loss.atLoad))
       this.events.failed(new TeardownError(`worker ${id} ${reason} before it had stopped`, { cause }));
   }
 
