@@ -73,7 +73,9 @@ test('windows keep their promises at every step of long runs with every kind of 
       });
       const keys = perKey > 0 && { routing: { ...routing, concurrency: perKey } };
       const feeds = script.feeds.map((each): FeedScript => ({ ...each, ...keys, limit, tasks: each.tasks.map(mark) }));
-      walk({ ...script, feeds, window: { size: Math.min(size, script.rate?.limit ?? size), withinMs } }, way, seen);
+      const window = { size: Math.min(size, script.rate?.limit ?? size), withinMs };
+      // A new rate lets one task start at a time, which `setRate` refuses for larger windows.
+      walk({ ...script, feeds, window, ...(window.size > 1 && { newRates: 0 }) }, way, seen);
     }),
     runs(250),
   );

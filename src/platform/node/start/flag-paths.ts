@@ -43,7 +43,7 @@ const READS =
   /^--(env-file|(experimental-)?config(-file)?|experimental-policy|openssl-config|icu-data-dir|snapshot-blob)$/;
 /** These paths need not exist. */
 const MAY_USE =
-  /^--(env-file-if-exists|allow-fs-(read|write)|localstorage-file|redirect-warnings|tls-keylog|.*-dir(ectory)?)$/;
+  /^--(env-file-if-exists|allow-fs-(read|write)|localstorage-file|redirect-warnings|tls-keylog|.*-(dir|directory))$/;
 
 /**
  * Returns a flag that names the same file in `here` as it does in the first of `folders` that has one. A flag that needs no
