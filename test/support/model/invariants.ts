@@ -254,8 +254,11 @@ function checkLiveness(state: PlanState): void {
   });
   const isHeldUp =
     waiting.length > 0 && !state.paused && (state.rateLimiter?.count ?? 0) >= (state.rateLimiter?.limit ?? 0);
+  // Tasks that were sent ahead before the rate was set may still be taken back, which needs a wake-up of its own.
+  const maySteal = !isHeldUp && [...state.workers.values()].some(({ unanswered }) => unanswered > state.concurrency);
   must(
     !state.rateLimiter ||
+      maySteal ||
       state.avoiding.size > 0 ||
       keysOf(state)?.timers.least !== undefined ||
       state.restingFeeds.size > 0 ||
