@@ -22,8 +22,9 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
+/** With a fixed batch, no task is taken back from a worker that is slow to begin it, so each worker runs its whole share. */
 const locked = (recycle: Recycle): Pool<Deed, unknown> =>
-  openPool<Deed, unknown>(fixture('lock.worker.mjs'), { size: 1, recycle, setupData: join(folder, 'lock') });
+  openPool<Deed, unknown>(fixture('lock.worker.mjs'), { size: 1, batch: 2, recycle, setupData: join(folder, 'lock') });
 
 const deed: Deed = { do: 'nothing' };
 

@@ -224,8 +224,11 @@ describe('on an open pool', () => {
   it('close() waits for the thread of a stream that was left', async () => {
     const pool = openPool<Deed, unknown>(anyWorker, { size: 1 });
     const count = counters();
-    expect(await all(pool.solve(scheduler('slowly', { log: count.log })).pipe(take(3)))).toEqual([0, 1, 2]);
+    const gate = new Int32Array(new SharedArrayBuffer(4));
+    expect(await all(pool.solve(scheduler('slowly', { log: count.log, gate })).pipe(take(3)))).toEqual([0, 1, 2]);
     expect(count.released).toBe(0);
+    Atomics.store(gate, 0, 1);
+    Atomics.notify(gate, 0);
     await pool.close();
     expect(count.released).toBe(1);
   });
