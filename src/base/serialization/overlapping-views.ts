@@ -3,6 +3,8 @@ export interface Span {
   readonly buffer: ArrayBuffer;
   readonly from: number;
   readonly to: number;
+  /** Where the first view begins, if `from` was moved to align it. */
+  readonly first?: number;
 }
 
 /** The largest element of a typed array, in bytes. */

@@ -10,8 +10,8 @@ export const isPacked = (message: unknown): message is Packed => ArrayBuffer.isV
 export interface CloneRules {
   /** Whether to refuse values that cloning would silently change. */
   readonly checkClones?: boolean | undefined;
-  /** Where the other end is, unless it is in this process. */
-  readonly remote?: 'another process' | 'another machine' | undefined;
+  /** Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows. */
+  readonly remote?: 'another process' | 'another machine' | 'a journal' | undefined;
 }
 
 /** The byte before each value. */

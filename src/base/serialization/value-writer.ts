@@ -281,13 +281,14 @@ export class ValueWriter extends ByteWriter {
     if (isDetached(buffer)) throw refusalOf(view, DETACHED);
     const { byteOffset: from, byteLength } = view;
     const isShared = tagOf(buffer) === 'SharedArrayBuffer';
-    if (isShared && this.rules.remote) throw refusalOf(view, `cannot share its memory with ${this.rules.remote}`);
+    const { remote } = this.rules;
+    if (isShared && remote && remote !== 'a journal') throw refusalOf(view, `cannot share its memory with ${remote}`);
     let span: Span | undefined = { buffer, from, to: from + byteLength };
     const cover = this.covers?.get(buffer)?.get(from);
     if (cover && span.to <= cover.to) span = cover;
     const isMoved = this.moved?.includes(buffer);
     if (isMoved) this.viewed = (this.viewed ?? new Map()).set(buffer, (this.viewed?.get(buffer) ?? 0) + byteLength);
-    if (isShared || isMoved || span.to - span.from === buffer.byteLength) span = undefined;
+    if (isShared ? !remote : isMoved || span.to - span.from === buffer.byteLength) span = undefined;
     const name = Reflect.get(Uint8Array.prototype, Symbol.toStringTag, view) ?? 'DataView';
     this.byte(format.VIEW);
     this.byte(format.NodeBuffer?.isBuffer(view) ? 0 : format.VIEWS.indexOf(name));
@@ -306,17 +307,21 @@ export class ValueWriter extends ByteWriter {
   }
 
   private memory(span: Span): void {
-    const { buffer, from, to } = span;
+    const { buffer, from, to, first = from } = span;
     this.spans ??= [];
     this.spans.push(span);
+    let bytes = new Uint8Array(buffer, from, to - from);
+    // The bytes that only align the views belong to somebody else.
+    if (first > from) bytes = bytes.slice().fill(0, 0, first - from);
     if (to - from < LARGE) {
       this.byte(format.BYTES);
-      return this.raw(new Uint8Array(buffer, from, to - from));
+      return this.raw(bytes);
     }
     this.attached ??= new Set();
-    const isOwn = to - from === buffer.byteLength && !this.attached.has(buffer);
+    const isOwn =
+      to - first === buffer.byteLength && !this.attached.has(buffer) && tagOf(buffer) !== 'SharedArrayBuffer';
     if (isOwn) this.attached.add(buffer);
-    this.attach(isOwn ? buffer : copyOfBytes(new Uint8Array(buffer, from, to - from)));
+    this.attach(isOwn ? buffer : copyOfBytes(bytes));
   }
 }
 
