@@ -201,7 +201,7 @@ module.exports = {
       to: {
         dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown', 'npm-optional', 'npm-bundled'],
         dependencyTypesNot: ['npm', 'npm-peer'],
-        pathNot: 'node_modules/(cli-truncate|dequal|devalue|leven|log-update|picocolors|pretty-ms)/',
+        pathNot: 'node_modules/(cli-truncate|dequal|leven|log-update|picocolors|pretty-ms)/',
       },
     },
     {

@@ -10,6 +10,8 @@ import { taskError } from './task-errors.js';
 export interface AnswerRules {
   retryAfter(task: Task, thrown: unknown): number | undefined;
   marks(parent: Task, values: readonly unknown[]): readonly KeyAndPriority[] | undefined;
+  /** Returns the error of a task whose outcome its sink cannot take. Absent until a sink has `check`. */
+  refusal?(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): Error | undefined;
 }
 
 /**
@@ -48,14 +50,29 @@ export function decodeAnswer(
     const parent = taskAt(position);
     return [position, childValues, parent && ask(position, () => rules.marks(parent, childValues))];
   };
+  let failures = frame.failed?.flatMap(failure);
+  let families: Iterable<readonly [number, readonly unknown[]]> | undefined = frame.children;
+  if (rules.refusal) {
+    const failed = frame.failed && new Set(frame.failed);
+    const kept = frame.children && new Map(frame.children);
+    families = kept;
+    for (let position = 0; position < values.length; position++) {
+      const task = failed?.has(position) ? undefined : taskAt(position);
+      const error = task && rules.refusal(task, values[position], kept?.get(position), false);
+      if (!error) continue;
+      failures ??= [];
+      failures.push({ position, error, retryAfterMs: undefined });
+      kept?.delete(position);
+    }
+  }
   return {
     type: 'answered',
     worker: worker.id,
     leases,
     values,
-    failures: frame.failed?.flatMap(failure),
+    failures,
     ended: frame.ended,
-    children: frame.children?.map(children),
+    children: families && Array.from(families, children),
     broken,
     ranMs,
     times,

@@ -22,6 +22,7 @@ import { Planner } from './plan/planner.js';
 import { leasesJoinedTo, windowRetries } from './plan/policies/joint-leases.js';
 import type { Policy, PolicyNote } from './plan/policies/policy.js';
 import { RetryTimers } from './retry-timers.js';
+import { taskError } from './task-errors.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
 import { TimeoutMonitor, type TimeoutMonitorConfig } from './timeout-monitor.js';
 
@@ -114,6 +115,7 @@ export class Dispatcher {
 
   open(config: FeedConfig, ports: FeedPorts): void {
     this.feeds.set(config.id, ports);
+    if (ports.check) this.rules.refusal ??= this.refusal.bind(this);
     this.config.watch?.opened(config);
     this.apply({ type: 'feed-opened', feed: config });
     // The stream takes its first tasks as it would with its policies, so that a drain or an overflow is no different.
@@ -266,9 +268,43 @@ export class Dispatcher {
     }
   }
 
-  /** Delivers partial results. They do not settle their tasks. */
+  /** Delivers partial results. They do not settle their tasks, unless the sink refuses one. */
   parts(worker: WorkerId, { runs }: PartsFrame): void {
-    this.apply({ type: 'parts', worker, runs, at: this.now() });
+    const at = this.now();
+    if (!this.rules.refusal) return this.apply({ type: 'parts', worker, runs, at });
+    this.together(() => {
+      for (const [lease, from, values] of runs) {
+        const task = taskOf(this.state.workers.get(worker), lease);
+        if (!task) continue;
+        let error: Error | undefined;
+        let count = 0;
+        for (; count < values.length; count++) {
+          error = this.refusal(task, values[count], undefined, true);
+          if (error) break;
+        }
+        this.apply({ type: 'parts', worker, runs: [[lease, from, values.slice(0, count)]], at });
+        if (!error) continue;
+        // The solver is still at work. It is stopped as if its time were over.
+        const host = this.config.watch?.hostOf?.(worker);
+        const ranMs = at - task.leasedAt;
+        this.apply({ type: 'timed-out', worker, lease, error, retryAfterMs: undefined, ranMs, at, host });
+      }
+    });
+  }
+
+  /** Returns the error of a task if its sink cannot take what it gave: see `ResultSink.check`. */
+  private refusal(
+    task: Task,
+    result: unknown,
+    children: readonly unknown[] | undefined,
+    isPart: boolean,
+  ): Error | undefined {
+    try {
+      this.feeds.get(task.feed)?.check?.(task, result, children, isPart);
+      return undefined;
+    } catch (cause) {
+      return taskError(task, cause);
+    }
   }
 
   /** Passes on what a task or a window reports, unless its attempt was given up. */

@@ -17,6 +17,13 @@ export interface ResultSink {
     values: readonly unknown[],
     times: readonly number[] | number,
   ): number;
+  /**
+   * Called with what a worker gave for a task, before it counts. If it throws, the task fails with that, is not retried,
+   * and has no child tasks. Present only if the sink cannot take every value. `isPart`: more results may follow.
+   */
+  check?:
+    | ((task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean) => void)
+    | undefined;
   /** Child tasks were queued. Called before the parent has its outcome. Present only if somebody wants to know. */
   enqueued?: ((parent: Task, tasks: readonly Task[]) => void) | undefined;
   /**

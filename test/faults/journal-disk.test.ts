@@ -21,6 +21,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { journalOn } from '../../src/addons/journal/file-journal.js';
+import { finish } from '../../src/addons/journal/format/checksum.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Damage, FragileDisk } from '../support/fragile-disk.js';
 import { folder, job, numbered } from '../support/journaled.js';
@@ -114,7 +115,7 @@ it('a first line that was torn is written again', async () => {
   for (const size of [0, 1, 20, 60]) {
     writeFileSync(
       path,
-      '{"rearguard":"journal","version":1,"name":"","tasks":"number","at":1797937768815,"length":80}'.slice(0, size),
+      '{"rearguard":"journal","version":1,"name":"","tasks":"number","at":1797937768815,"crc":"0"}'.slice(0, size),
     );
     expect((await run()).error).toBeUndefined();
     expect((await readJournal(path).summary()).done).toBe(3);
@@ -180,7 +181,7 @@ describe('a file that is no journal for this job is left as it is:', () => {
     ['one line without a line break', 'my only copy', 'is no journal of rearguard'],
     [
       'another version',
-      '{"rearguard":"journal","version":2,"length":34}\n',
+      finish('{"rearguard":"journal","version":2'),
       'has format 2, and this version of rearguard reads 1',
     ],
   ])('%s', async (_, text, message) => {

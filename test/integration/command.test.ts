@@ -396,7 +396,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect(stdout).toContain('failed:\n  {"do":"throw","message":"no"}: TypeError: no (1 attempt)\n');
     expect(stdout).toMatch(/\n {2}and 2 more: see --failed\n$/);
     const other = await runCommand(['journal', worker]);
-    const message = `${worker} is no journal of rearguard: FILE must be what --journal of rearguard run has written`;
+    const message = `${worker} is no journal of rearguard: give the file that a run has written as its journal`;
     expect(other).toEqual({ code: 1, stdout: '', stderr: `rearguard journal: ${message}\n` });
     expect((await runCommand(['journal', 'nowhere'])).stderr).toContain('the journal nowhere cannot be read: ENOENT');
     expect((await runCommand(['journal'])).code).toBe(2);

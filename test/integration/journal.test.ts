@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { openPool, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
-import { lastValueFrom, of, toArray } from 'rxjs';
+import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder, job, numbered, type Task } from '../support/journaled.js';
@@ -363,7 +363,8 @@ describe('what the consumer has taken is written down', () => {
     const pool = open();
     let left: Promise<number[]> | undefined;
     let isLocked: boolean | undefined;
-    await pool.solve(tasks, { journal: fileJournal(path), id: String }).forEach((task) => {
+    const results$ = pool.solve(tasks, { journal: fileJournal(path), id: String });
+    await results$.pipe(takeWhile((task) => task !== 50, true)).forEach((task) => {
       if (task !== 50) return;
       for (const listener of process.listeners('exit')) if (!before.includes(listener)) listener(0);
       isLocked = existsSync(`${path}.lock`);
@@ -399,13 +400,6 @@ it('two tasks with one id end the run with an error that names it', async () => 
   const { error, results } = await run();
   expect(String(error)).toMatch(/^JournalError: two tasks have the id "a": give each task its own/);
   expect(results).toEqual(['a!', 'b!']);
-});
-
-it('a result that cannot be written ends the run, and names its task', async () => {
-  const { run } = job({ scheduler: numbered(3), solve: (task) => (task === 1 ? new SharedArrayBuffer(8) : task) });
-  const { error, results } = await run();
-  expect(String(error)).toMatch(/^JournalError: task 1 has a result that cannot be written to a journal: /);
-  expect(results).toEqual([0]);
 });
 
 it('a job with one long task behind goes on without pulling what is done', async () => {

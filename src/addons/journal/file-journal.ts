@@ -76,6 +76,11 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * **Guarantees** The outcome of a task is in the file before you get its result, so the task is never executed again. Tasks
  * without an outcome are executed again. Each task has one record, whatever was killed when.
  *
+ * **Values** Results come back as they were delivered, and tasks as their worker got them. Of a typed array only its own
+ * bytes are stored. A task fails, without a retry, if it, a result or a child task holds what exists only in this process (a
+ * `SharedArrayBuffer`, a `Blob`, a port), or if they need more than 500 MB in the file. The record of a task that cannot be
+ * stored has a text that describes it.
+ *
  * **Not for a broker** A task that is done is passed over without a call, so a message that is delivered again would never
  * be acknowledged. A stream with `payload` or `onOutcome` is refused.
  *
@@ -84,7 +89,7 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * @param path - the file. It is made by the first run. `<path>.lock` lies beside it during a run.
  * @param options - what a resumed run emits, and how the disk is treated.
  * @returns a journal for any number of runs, one after the other. A run errors with `JournalError` if another process uses
- * the file, if the file is damaged or no journal, if the disk is full, or if a result cannot be written.
+ * the file or has taken it over, if the file is damaged or no journal, or if the disk is full.
  * @throws OptionError: an option is unknown or invalid.
  * @example
  * {@includeCode ../../../docs/snippets/guides/journal.ts}
@@ -115,17 +120,17 @@ function compact({ path, disk }: JournalSettings): Promise<void> {
   return new Promise((resolve, reject) => {
     const real = realPath(path);
     if (!disk.existsSync(real)) throw new JournalError(path, `there is no journal ${path}`);
-    const unlock = lockJournal(path, real);
+    const lock = lockJournal(path, real);
     let file: JournalFile | undefined;
     const work = function* (): Generator<void, void> {
-      file = new JournalFile(path, real, disk, { syncMs: 'always', failed: () => undefined });
+      file = new JournalFile(path, real, disk, { lock, syncMs: 'always', failed: () => undefined });
       const { header, known } = yield* readOutcomes(file);
       // A file without a first line is new: the next run begins it.
       if (header) yield* rewrite(file, disk, known, { withoutFailed: false });
     };
     const over = (): void => {
       file?.abandon();
-      unlock();
+      lock.release();
     };
     inTurns(
       work(),

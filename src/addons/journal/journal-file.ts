@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { JournalError } from './journal-error.js';
+import type { Lock } from './journal-lock.js';
 
 /** The calls of `node:fs` that a journal makes. Tests put a disk in their place that is full or loses its power. */
 export interface Disk {
@@ -46,6 +47,8 @@ export type VisitLine = (bytes: Uint8Array, start: number, end: number, offset: 
 /** How much is read at a time. It takes some milliseconds to look through. */
 const BLOCK = 1 << 20;
 const NEWLINE = 0x0a;
+/** Node takes less than 2 GiB in one call. */
+const MAX_WRITE = 1 << 30;
 
 /** Reads the lines of a file, block by block. */
 export class LineReader {
@@ -54,7 +57,7 @@ export class LineReader {
   private block = new Uint8Array(0);
   private readonly disk: Pick<Disk, 'readSync'>;
   private readonly file: number;
-  private readonly end: number;
+  readonly end: number;
 
   constructor(disk: Pick<Disk, 'readSync'>, file: number, from: number, end: number) {
     this.disk = disk;
@@ -67,6 +70,12 @@ export class LineReader {
   bytes(count: number): Uint8Array {
     const bytes = new Uint8Array(count);
     return bytes.subarray(0, this.disk.readSync(this.file, bytes, 0, count, 0));
+  }
+
+  /** For a visitor: the line at this place is the next one again. */
+  stopAt(offset: number): false {
+    this.offset = offset;
+    return false;
   }
 
   /** Reads one block and gives its whole lines to `visit`. Returns false if no whole line is left, or `visit` stopped. */
@@ -116,11 +125,14 @@ export class JournalFile {
   synced = 0;
   private readonly disk: Disk;
   readonly file: number;
+  readonly lock: Lock;
   private readonly syncMs: number | 'always';
   private readonly failed: (error: JournalError) => void;
   private readonly waiting: Waiting[] = [];
   private timer: ReturnType<typeof setTimeout> | undefined;
   private isSyncing = false;
+  /** A sync fell due during another one. */
+  private isDue = false;
   private isClosed = false;
   private whenSynced: (() => void) | undefined;
 
@@ -129,11 +141,12 @@ export class JournalFile {
     path: string,
     real: string,
     disk: Disk,
-    { syncMs, failed }: { syncMs: number | 'always'; failed: (error: JournalError) => void },
+    { lock, syncMs, failed }: { lock: Lock; syncMs: number | 'always'; failed: (error: JournalError) => void },
   ) {
     this.path = path;
     this.real = real;
     this.disk = disk;
+    this.lock = lock;
     this.syncMs = syncMs;
     this.failed = failed;
     try {
@@ -152,6 +165,7 @@ export class JournalFile {
 
   /** Drops everything after the first `size` bytes. @throws JournalError */
   truncate(size: number): void {
+    this.lock.check();
     try {
       this.disk.ftruncateSync(this.file, size);
     } catch (error) {
@@ -164,7 +178,7 @@ export class JournalFile {
    * Appends whole lines. `stored` is called once they outlive this process: before this returns. With `syncMs: 'always'` it
    * is called later, when the disk has them.
    *
-   * @throws JournalError: the disk is full, for example. Nothing was appended
+   * @throws JournalError: the disk is full, or the lock is lost. Nothing was appended
    */
   append(text: string | Uint8Array, stored?: () => void): void {
     this.write(text);
@@ -173,7 +187,7 @@ export class JournalFile {
       return stored?.();
     }
     if (stored) this.waiting.push({ end: this.size, stored });
-    if (!this.isSyncing) this.sync();
+    this.sync();
   }
 
   /** Waits until the disk has everything, writes a last line, and closes the file. */
@@ -194,9 +208,10 @@ export class JournalFile {
   private write(text: string | Uint8Array): void {
     const bytes = typeof text === 'string' ? Buffer.from(text) : text;
     const { length } = bytes;
+    this.lock.check();
     try {
       for (let done = 0; done < length; ) {
-        done += this.disk.writeSync(this.file, bytes, done, length - done, this.size + done);
+        done += this.disk.writeSync(this.file, bytes, done, Math.min(length - done, MAX_WRITE), this.size + done);
       }
     } catch (error) {
       // Part of it may have been written. If it stays, the next run cuts it off.
@@ -219,6 +234,7 @@ export class JournalFile {
   private sync(): void {
     clearTimeout(this.timer);
     this.timer = undefined;
+    this.isDue = this.isSyncing;
     if (this.isSyncing) return;
     this.isSyncing = true;
     const { size } = this;
@@ -230,7 +246,7 @@ export class JournalFile {
       // What was stored may have been the last thing to wait for: the file is being closed then.
       if (this.isSyncing) return;
       if (this.whenSynced && (error || size === this.size)) this.whenSynced();
-      else if (this.whenSynced || this.waiting.length > 0) this.sync();
+      else if (this.whenSynced || this.isDue || this.waiting.length > 0) this.sync();
     });
   }
 

@@ -20,6 +20,18 @@ interface Owner {
   readonly host: string;
   /** Where its id means this process; see `idSpace`. */
   readonly ids: string;
+  /** Tells two runs of one process apart. */
+  readonly run: string;
+}
+
+/** The lock of a journal, as the run has it that took it. */
+export interface Lock {
+  /** It was taken from a process that had fallen silent. That one may only be frozen, in the middle of a write. */
+  readonly isSeized: boolean;
+  /** @throws JournalError: it was deleted or taken over, so another run may have written since */
+  check(): void;
+  /** Releases it, unless it is lost. */
+  release(): void;
 }
 
 /** A process on another machine or in another container cannot be asked. It gives a sign of life this often. */
@@ -32,18 +44,19 @@ const SILENCE_MS = 30_000;
  *
  * @param path - the journal as the user calls it
  * @param real - where it is
- * @returns what releases the lock
  * @throws JournalError: another process uses the journal, or the folder cannot be written to
  */
-export function lockJournal(path: string, real: string): () => void {
+export function lockJournal(path: string, real: string): Lock {
   const lock = `${real}.lock`;
   // The file gets its name only when it is complete, so nobody ever reads half of one.
-  const own = `${lock}.${randomUUID()}`;
+  const run = randomUUID();
+  const own = `${lock}.${run}`;
   const me = JSON.stringify({
     pid: process.pid,
     began: beganAt(process.pid),
     host: hostname(),
     ids: idSpace(),
+    run,
   } satisfies Owner);
   try {
     writeFileSync(own, me);
@@ -51,19 +64,36 @@ export function lockJournal(path: string, real: string): () => void {
     const message = `the journal ${path} cannot be locked, because its folder cannot be written to`;
     throw new JournalError(path, `${message}: ${(error as Error).message}`, { cause: error });
   }
+  let isSeized = false;
   try {
-    while (!tryLink(own, lock)) takeFromTheDead(path, lock, own);
+    while (!tryLink(own, lock)) if (takeFromTheDead(path, lock, own)) isSeized = true;
   } finally {
     unlinkSync(own);
   }
+  let isLost = false;
+  const isHeld = (): boolean => {
+    try {
+      isLost ||= ignoreMissing(() => readFileSync(lock, 'utf8')) !== me;
+    } catch {
+      // It says nothing about the lock if the process cannot open one more file.
+    }
+    return !isLost;
+  };
   const signs = setInterval(() => {
     const now = new Date();
-    // Somebody may have deleted the file by hand.
-    ignoreMissing(() => utimesSync(lock, now, now));
+    if (isHeld()) ignoreMissing(() => utimesSync(lock, now, now));
   }, SIGN_MS).unref();
-  return () => {
-    clearInterval(signs);
-    ignoreMissing(() => unlinkSync(lock));
+  return {
+    isSeized,
+    check() {
+      if (isHeld()) return;
+      const why = `${lock} was deleted, or another run took it over while this one was frozen`;
+      throw new JournalError(path, `this run has lost the lock of the journal ${path}, and writes no more: ${why}`);
+    },
+    release() {
+      clearInterval(signs);
+      if (isHeld()) ignoreMissing(() => unlinkSync(lock));
+    },
   };
 }
 
@@ -77,21 +107,23 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-/** Removes the lock of a dead process. @throws JournalError: its process is alive */
-function takeFromTheDead(path: string, lock: string, own: string): void {
+/** Removes the lock of a dead process. Returns true if only its silence says so. @throws JournalError: it is alive */
+function takeFromTheDead(path: string, lock: string, own: string): boolean {
   const found = ignoreMissing(() => readFileSync(lock, 'utf8'));
-  if (found === undefined) return;
-  refuseIfAlive(path, lock, found, own);
+  if (found === undefined) return false;
+  const isSilent = refuseIfAlive(path, lock, found, own);
   const removed = `${own}.removed`;
   // Of several processes that find the same dead lock, one can rename it.
-  if (ignoreMissing(() => renameSync(lock, removed) ?? true) === undefined) return;
+  if (ignoreMissing(() => renameSync(lock, removed) ?? true) === undefined) return isSilent;
   const isNew = readFileSync(removed, 'utf8') !== found;
   // Another process was faster, and this is its new lock: give it back.
   if (isNew) tryLink(removed, lock);
   unlinkSync(removed);
+  return isSilent;
 }
 
-function refuseIfAlive(path: string, lock: string, found: string, own: string): void {
+/** Returns false if the owner is surely dead, and true if it is only silent. */
+function refuseIfAlive(path: string, lock: string, found: string, own: string): boolean {
   let owner: Partial<Owner> = {};
   try {
     owner = JSON.parse(found) as Owner;
@@ -105,11 +137,11 @@ function refuseIfAlive(path: string, lock: string, found: string, own: string): 
   const refusal = `the journal ${path} is in use by ${who}: only one run at a time may write it`;
   if (isNear) {
     if (isAlive(pid) && beganAt(pid) === began) throw new JournalError(path, refusal);
-    return;
+    return false;
   }
   // Both times are those of the file system, because the clocks of two machines differ.
   const silentMs = ignoreMissing(() => statSync(own).mtimeMs - statSync(lock).mtimeMs) ?? 0;
-  if (silentMs > SILENCE_MS) return;
+  if (silentMs > SILENCE_MS) return true;
   throw new JournalError(
     path,
     `${refusal}. If it is dead, try again in ${Math.ceil((SILENCE_MS - silentMs) / 1000)} s, or delete ${lock}`,

@@ -1,7 +1,5 @@
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { OpenSource, Restored } from '../../base/contract/source.js';
-import type { Task } from '../../base/contract/task.js';
-import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import type { KeptRun, KeptStream, MakeSink, ResultConsumer, ResultSink, SinkEvents } from '../../pool/extension.js';
 import { atExit } from './at-exit.js';
@@ -9,7 +7,7 @@ import { type Header, headerText, type Identity, startedText, takenText, VERSION
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
 import { type Disk, JournalFile } from './journal-file.js';
-import { lockJournal } from './journal-lock.js';
+import { type Lock, lockJournal } from './journal-lock.js';
 import { JournalSink, type SinkRun } from './journal-sink.js';
 import { JournalSource, type SourceRun } from './journal-source.js';
 import { type KnownOutcomes, readOutcomes } from './known-outcomes.js';
@@ -57,7 +55,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   /** Where the file is, once the run has begun. */
   private real = '';
   private file: JournalFile | undefined;
-  private unlock: (() => void) | undefined;
+  private lock: Lock | undefined;
   private timer: ReturnType<typeof setTimeout> | undefined;
   /** When the timer should fire. A consumer that blocks the event loop keeps it from that. */
   private dueAt = 0;
@@ -105,10 +103,6 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     return new JournalError(this.settings.path, `${message} (journal ${this.settings.path})`, options);
   }
 
-  cannotWrite({ index }: Task, what: string, cause: unknown): JournalError {
-    return this.problem(`task ${index} ${what}cannot be written to a journal: ${describeThrown(cause)}`, cause);
-  }
-
   begin(known: (outcomes: KnownOutcomes) => void, failed: (error: unknown) => void): () => void {
     try {
       this.real = realPath(this.settings.path);
@@ -128,13 +122,13 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   private beginNow(known: (outcomes: KnownOutcomes) => void, failed: (error: unknown) => void): () => void {
     try {
-      const unlock = lockJournal(this.settings.path, this.real);
-      this.unlock = unlock;
+      const lock = lockJournal(this.settings.path, this.real);
+      this.lock = lock;
       this.stayAtExit = atExit(() => {
         this.writeTaken();
-        unlock();
+        lock.release();
       });
-      this.file = this.openFile();
+      this.file = this.openFile(lock);
     } catch (error) {
       failed(error);
       return () => undefined;
@@ -185,8 +179,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     clearTimeout(this.timer);
     const unlock = (): void => {
       this.stayAtExit?.();
-      this.unlock?.();
-      this.unlock = undefined;
+      this.lock?.release();
+      this.lock = undefined;
     };
     this.taken.over();
     if (!file || !this.known) {
@@ -213,9 +207,9 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     );
   }
 
-  private openFile(): JournalFile {
+  private openFile(lock: Lock): JournalFile {
     const { path, disk, syncMs } = this.settings;
-    return new JournalFile(path, this.real, disk, { syncMs, failed: (error) => this.events?.fatal(error) });
+    return new JournalFile(path, this.real, disk, { lock, syncMs, failed: (error) => this.events?.fatal(error) });
   }
 
   /** Reads the journal, and prepares it for more. @throws JournalError */
@@ -229,17 +223,22 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       ({ header, known } = yield* readOutcomes(file));
     }
     if (header) this.refuseOther(header);
-    if (retryFailed && known.failed > 0) {
-      yield* rewrite(file, disk, known, { withoutFailed: true });
-      file = this.openFile();
+    const at = Date.now();
+    const tasks = this.identity;
+    const { solver } = this.options;
+    const first = headerText({ version: VERSION, name, tasks, solver, at });
+    // Somebody has deleted a damaged first line. The records still show how the tasks are known.
+    const isHeadless = !header && known.torn < file.size;
+    if (isHeadless && known.count > 0) this.refuseOtherIdentity(known.hasNames ? 'id' : 'number');
+    // In a new file, a frozen run that wakes up cannot write between our records.
+    if ((retryFailed && known.failed > 0) || isHeadless || file.lock.isSeized) {
+      yield* rewrite(file, disk, known, { withoutFailed: retryFailed, header: header ? undefined : first });
+      file = this.openFile(file.lock);
       this.file = file;
       ({ header, known } = yield* readOutcomes(file));
     }
     if (known.torn > 0) file.truncate(file.size - known.torn);
-    const at = Date.now();
-    const tasks = this.identity;
-    const { solver } = this.options;
-    file.append(header ? startedText(at, known.torn) : headerText({ version: VERSION, name, tasks, solver, at }));
+    file.append(header ? startedText(at, known.torn) : first);
     return known;
   }
 
@@ -258,6 +257,10 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       const [was, is] = [solver, this.options.solver].map((each) => JSON.stringify(each));
       throw this.problem(`this journal was begun with solver ${was} and cannot go on with solver ${is}`);
     }
+    this.refuseOtherIdentity(tasks);
+  }
+
+  private refuseOtherIdentity(tasks: Identity): void {
     if (tasks === this.identity) return;
     const [was, is] = tasks === 'id' ? ['the option id', 'without it'] : ['no option id', 'with it'];
     throw this.problem(`this journal was begun with ${was} and cannot go on ${is}: its tasks would not be found`);

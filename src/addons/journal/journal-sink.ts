@@ -2,8 +2,8 @@ import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Task, WorkerId } from '../../base/contract/task.js';
 import type { CheckedSolveOptions, MakeSink, ResultConsumer, ResultSink, SinkEvents } from '../../pool/extension.js';
 import { LineWriter } from './format/line-writer.js';
+import { OutcomeTexts } from './format/outcome-texts.js';
 import { attemptText, failureText } from './format/record-text.js';
-import { toText } from './format/value-text.js';
 import { processReceipts } from './process-receipts.js';
 import { Receipt, type SeveralResults, type TakenOutcomes } from './taken-outcomes.js';
 import type { TaskNames } from './task-names.js';
@@ -19,8 +19,6 @@ export interface SinkRun {
   readonly keepsFailures: boolean;
   /** Appends records. `stored` is called once they are safe. @throws JournalError */
   append(text: string | Uint8Array, stored: () => void): void;
-  /** Makes the error for an outcome that cannot be written. */
-  cannotWrite(task: Task, what: string, cause: unknown): Error;
   /** Closes the journal. */
   close(done: () => void): void;
 }
@@ -30,15 +28,12 @@ interface Parts extends SeveralResults {
   readonly texts: string[];
 }
 
-/** What cannot be written, for messages: "task 5 has a result that cannot be written". */
-const RESULT = 'has a result that ';
-const TASK = 'itself ';
-
 /** Stores each outcome in the journal, and then passes it on. */
 export class JournalSink implements ResultSink {
   readonly timed: boolean;
   private readonly run: SinkRun;
   private readonly lines = new LineWriter();
+  private readonly texts = new OutcomeTexts();
   private readonly inner: ResultSink;
   private readonly events: SinkEvents;
   /** The consumer takes each result at once and in order. */
@@ -66,6 +61,10 @@ export class JournalSink implements ResultSink {
     });
     this.timed = this.inner.timed;
     this.isDirect = target.wanted === 'values' && !options.ordered && !processResult;
+  }
+
+  check(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
+    this.texts.check(task, result, children, isPart);
   }
 
   enqueued(parent: Task, tasks: readonly Task[]): void {
@@ -98,8 +97,8 @@ export class JournalSink implements ResultSink {
         if (parts) {
           // An earlier attempt gave several results.
           parts.open++;
-          lines.add(`,"results":[${[...parts.texts, this.written(task, values[count])].join()}]`);
-        } else this.addValue(task, ',"result":', values[count], RESULT);
+          lines.add(`,"results":[${[...parts.texts, this.texts.take(values[count])].join()}]`);
+        } else lines.add(',"result":').value(values[count], this.texts);
         lines.finish();
         receipts?.push(new Receipt(values[count], parts ?? first + count));
       }
@@ -119,10 +118,7 @@ export class JournalSink implements ResultSink {
       this.partsOf.set(task.id, parts);
     }
     const own = parts;
-    const isWritten = this.attempt(() => {
-      for (const value of values) own.texts.push(this.written(task, value));
-    });
-    if (!isWritten) return 0;
+    for (const value of values) own.texts.push(this.texts.take(value));
     own.open += values.length;
     return this.inner.parts(
       worker,
@@ -257,37 +253,19 @@ export class JournalSink implements ResultSink {
     return parts;
   }
 
-  /** Writes the record of a task that is done, up to its results. @throws JournalError */
+  /** Writes the record of a task that is done, up to its results. */
   private beginRecord(task: Task, facts: string): void {
     const { lines, run } = this;
     run.names.write(lines.begin(), task);
     const children = this.children.size > 0 ? this.children.get(task.id) : undefined;
     if (children) {
       this.children.delete(task.id);
-      const values = children.map((child) => this.written(child, child.value, TASK));
+      const values = children.map((child) => this.texts.take(child.value));
       lines.add(`,"firstChild":${run.nextChild},"children":[${values.join()}]`);
       for (const child of children) run.names.setChild(child, run.nextChild++);
     }
     if (facts) lines.add(facts);
-    this.addValue(task, ',"task":', task.value, TASK);
-  }
-
-  /** @throws JournalError: the value cannot be written */
-  private addValue(task: Task, name: string, value: unknown, what: string): void {
-    try {
-      this.lines.add(name).value(value);
-    } catch (error) {
-      throw this.run.cannotWrite(task, what, error);
-    }
-  }
-
-  /** @throws JournalError: the value cannot be written */
-  private written(task: Task, value: unknown, what = RESULT): string {
-    try {
-      return toText(value);
-    } catch (error) {
-      throw this.run.cannotWrite(task, what, error);
-    }
+    lines.add(',"task":').value(task.value, this.texts);
   }
 
   /** Returns false if `write` throws. The stream has then failed. */

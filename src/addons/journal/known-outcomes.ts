@@ -1,5 +1,6 @@
-import { RecordScan } from './format/record-scan.js';
-import { HEADER_START, type Header, numbersOf, type Rows, VERSION } from './format/record-text.js';
+import { judgeRest } from './format/damaged-lines.js';
+import { parse, RecordScan } from './format/record-scan.js';
+import { type Header, numbersOf, type Rows, VERSION } from './format/record-text.js';
 import { fromText } from './format/value-text.js';
 import { JournalError } from './journal-error.js';
 import type { JournalFile, LineReader } from './journal-file.js';
@@ -18,6 +19,7 @@ export class KnownOutcomes {
   /** Number of outcomes. */
   count = 0;
   failed = 0;
+  hasNames = false;
   /** Outcomes that the consumer has not taken, by their place among all outcomes. */
   readonly waiting: Set<number> = new Set();
   /** Number of bytes at the end of the file that are no whole records. */
@@ -70,7 +72,8 @@ export class KnownOutcomes {
 }
 
 /**
- * Reads a journal from its beginning. Yields after each block.
+ * Reads a journal from its beginning. Yields after each block. There is no header if the file is new, or if somebody has
+ * deleted a damaged first line.
  *
  * @throws JournalError: the file is no journal, is one of another version, or is damaged
  */
@@ -80,21 +83,16 @@ export function* readOutcomes(
   const known = new KnownOutcomes();
   const { path, size } = file;
   const reader = file.lines(0);
-  const header = readHeader(path, reader, size, 'give the path of a new file');
-  if (!header) return { header, known: Object.assign(known, { torn: size }) };
+  const header = readHeader(path, reader);
   const scan = new RecordScan();
   let without: Rows = [];
-  let line = 1;
-  let brokenAt = -1;
+  let line = header ? 2 : 1;
   while (
     reader.readBlock((bytes, start, end, offset) => {
+      if (!scan.read(bytes, start, end)) return reader.stopAt(offset);
       line++;
-      if (!scan.read(bytes, start, end)) {
-        brokenAt = offset;
-        return false;
-      }
       const { kind, number } = scan;
-      if (kind === 'started') return true;
+      if (kind === 'started' || kind === 'rearguard') return true;
       if (kind === 'taken') {
         known.takenAt(number);
         without = parse<{ without: Rows }>(bytes, start, end).without;
@@ -102,6 +100,7 @@ export function* readOutcomes(
       }
       known.outcomeAt(offset);
       if (scan.isFailed) known.failed++;
+      if (kind === 'id') known.hasNames = true;
       if (kind === 'n') known.numbers.add(number);
       else if (kind === 'id') known.names.addDone(bytes, scan.idStart, scan.idEnd);
       else known.childDone(number);
@@ -113,79 +112,24 @@ export function* readOutcomes(
     })
   ) {
     // The first block tells how long the lines are.
-    if (header.tasks === 'id') known.names.reserve((size / reader.offset) * known.count);
+    if (known.hasNames) known.names.reserve((size / reader.offset) * known.count);
     yield;
   }
-  if (brokenAt >= 0) {
-    yield* refuseIfSynced(file, reader, { brokenAt, line });
-    known.torn = size - brokenAt;
-  } else known.torn = size - reader.offset;
+  known.torn = yield* judgeRest(path, reader, line, 'give the path of a new file');
   known.complete(numbersOf(without));
   return { header, known };
 }
 
-/**
- * After a power loss, the part that the disk did not have yet may be damaged anywhere. A broken line before that is no
- * work of ours: if a later line says that the disk had it, the file was changed.
- *
- * @throws JournalError: with the number of the line
- */
-function* refuseIfSynced(
-  { path }: JournalFile,
-  reader: LineReader,
-  { brokenAt, line }: { readonly brokenAt: number; readonly line: number },
-): Generator<void, void> {
-  const scan = new RecordScan();
-  let isDamaged = false;
-  const look = (bytes: Uint8Array, start: number, end: number): boolean => {
-    if (!scan.read(bytes, start, end) || scan.kind !== 'taken') return true;
-    isDamaged = parse<{ synced: number }>(bytes, start, end).synced > brokenAt;
-    return !isDamaged;
-  };
-  while (reader.readBlock(look)) yield;
-  if (!isDamaged) return;
-  throw new JournalError(
-    path,
-    `the journal ${path} is damaged: line ${line} is no whole record. Delete that line, and its task is executed again`,
-  );
-}
-
-/**
- * Reads the first line. Returns undefined if there is none, because the file is new.
- *
- * @param advice - what to do if the file is no journal
- * @throws JournalError
- */
-export function readHeader(path: string, reader: LineReader, size: number, advice: string): Header | undefined {
-  let header: (Header & { readonly rearguard?: unknown }) | undefined;
-  let isLine = false;
+/** Reads the first line if it is a whole header. @throws JournalError: it is one of another version */
+export function readHeader(path: string, reader: LineReader): Header | undefined {
+  let header: Header | undefined;
   reader.readBlock((bytes, start, end) => {
-    isLine = true;
-    const isOurs = startsAsHeader(bytes.subarray(start, end));
-    if (isOurs && new RecordScan().read(bytes, start, end)) header = parse(bytes, start, end);
+    const scan = new RecordScan();
+    if (!scan.read(bytes, start, end) || scan.kind !== 'rearguard') return reader.stopAt(0);
+    header = parse(bytes, start, end);
     return false;
   });
-  if (header) {
-    if (header.version === VERSION) return header;
-    const message = `the journal ${path} has format ${header.version}, and this version of rearguard reads ${VERSION}`;
-    throw new JournalError(path, message);
-  }
-  // The process was killed while it wrote the first line.
-  if (!isLine && (size === 0 || isTornHeader(reader, size))) return undefined;
-  throw new JournalError(path, `${path} is no journal of rearguard: ${advice}`);
+  if (!header || header.version === VERSION) return header;
+  const message = `the journal ${path} has format ${header.version}, and this version of rearguard reads ${VERSION}`;
+  throw new JournalError(path, message);
 }
-
-function isTornHeader(reader: LineReader, size: number): boolean {
-  return size < 1024 && startsAsHeader(reader.bytes(size));
-}
-
-function startsAsHeader(bytes: Uint8Array): boolean {
-  const text = new TextDecoder().decode(bytes.subarray(0, HEADER_START.length));
-  return text.length > 0 && HEADER_START.startsWith(text);
-}
-
-const decoder = new TextDecoder();
-
-/** Parses a whole line. */
-export const parse = <V>(bytes: Uint8Array, start: number, end: number): V =>
-  JSON.parse(decoder.decode(bytes.subarray(start, end))) as V;

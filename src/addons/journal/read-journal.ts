@@ -2,11 +2,14 @@ import { closeSync, fstatSync, openSync } from 'node:fs';
 import { DurationHistogram } from '../../base/collections/histogram.js';
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Percentiles } from '../../base/contract/pool-status.js';
-import { RecordScan } from './format/record-scan.js';
+import { judgeRest } from './format/damaged-lines.js';
+import { parse, RecordScan } from './format/record-scan.js';
+import type { Header } from './format/record-text.js';
 import { fromText } from './format/value-text.js';
+import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
 import { DISK, LineReader } from './journal-file.js';
-import { parse, readHeader } from './known-outcomes.js';
+import { readHeader } from './known-outcomes.js';
 import { historyOf, type OutcomeRecord } from './stored-outcomes.js';
 
 /** The outcome of one task, as a journal has it. */
@@ -72,7 +75,8 @@ export interface JournalContent extends AsyncIterable<JournalRecord> {
  *
  * @param path - the file that was given to `fileJournal`.
  * @returns the records, as an async iterable that can be read any number of times, and `summary()`. Both reject with
- * `JournalError` if the file cannot be read, is no journal, or is damaged.
+ * `JournalError` if the file cannot be read, is no journal, or is damaged. Damage in the part that the disk may not have had
+ * yet is no error: that part is left out with a warning, as the next run does.
  * @example
  * {@includeCode ../../../docs/snippets/guides/read-journal.ts}
  */
@@ -119,9 +123,11 @@ async function sumUp(path: string): Promise<JournalSummary> {
   const histogram = new DurationHistogram();
   let [runs, done, failed, children, busyMs, tornBytes] = [1, 0, 0, 0, 0, 0];
   let lastAt: number | undefined;
-  let header: Lines['header'] | undefined;
+  let header: Header | undefined;
+  let first: Line | undefined;
   for await (const lines of blocks(path)) {
     header = lines.header;
+    first ??= lines.outcomes[0];
     runs += lines.cuts.length;
     tornBytes += lines.torn;
     for (const cut of lines.cuts) tornBytes += cut;
@@ -135,13 +141,14 @@ async function sumUp(path: string): Promise<JournalSummary> {
       histogram.record(ms);
     }
   }
-  const { name, tasks, at: startedAt } = header as Lines['header'];
+  // Somebody may have deleted a damaged first line.
+  const { name = '', tasks = first?.id === undefined ? 'number' : 'id', at: startedAt = first?.at ?? 0 } = header ?? {};
   const counts = { runs, done, failed, childrenLeft: children, ranMs: histogram.read(), busyMs, tornBytes };
   return { name, tasks, startedAt, lastAt, ...counts };
 }
 
 interface Lines {
-  readonly header: NonNullable<ReturnType<typeof readHeader>>;
+  readonly header: Header | undefined;
   readonly outcomes: Line[];
   /** How many bytes each later run has cut off. */
   readonly cuts: number[];
@@ -159,27 +166,28 @@ async function* blocks(path: string): AsyncGenerator<Lines, void> {
   try {
     const { size } = fstatSync(file);
     const reader = new LineReader(DISK, file, 0, size);
-    const header = readHeader(path, reader, size, 'give the file that a run has written as its journal');
-    if (!header) throw new JournalError(path, `the journal ${path} is empty`);
+    const header = readHeader(path, reader);
     const scan = new RecordScan();
     let last: Line = { task: undefined };
-    let line = 1;
+    let line = header ? 2 : 1;
     for (let goesOn = true; goesOn; ) {
       const lines: Lines = { header, outcomes: [], cuts: [], torn: 0 };
-      goesOn = reader.readBlock((bytes, start, end) => {
+      goesOn = reader.readBlock((bytes, start, end, offset) => {
+        if (!scan.read(bytes, start, end)) return reader.stopAt(offset);
         line++;
-        if (!scan.read(bytes, start, end)) {
-          throw new JournalError(path, `the journal ${path} is damaged: line ${line} is no whole record`);
-        }
         if (scan.kind === 'started') lines.cuts.push(parse<{ cut: number }>(bytes, start, end).cut);
-        else if (scan.kind !== 'taken') {
+        else if (scan.kind !== 'taken' && scan.kind !== 'rearguard') {
           const record = parse<Line>(bytes, start, end);
           last = record.worker === undefined ? { ...record, worker: last.worker, at: last.at, ms: last.ms } : record;
           lines.outcomes.push(last);
         }
         return true;
       });
-      if (!goesOn) lines.torn = size - reader.offset;
+      if (!goesOn) {
+        const rest = judgeRest(path, reader, line, 'give the file that a run has written as its journal');
+        lines.torn = await new Promise((resolve, reject) => inTurns(rest, resolve, reject));
+        if (lines.torn === size) throw new JournalError(path, `the journal ${path} is empty`);
+      }
       yield lines;
       await new Promise((resolve) => setImmediate(resolve));
     }

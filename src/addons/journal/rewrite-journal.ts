@@ -1,9 +1,16 @@
 import { fchmodSync, fchownSync, fstatSync, rmSync } from 'node:fs';
+import { changedError } from './format/damaged-lines.js';
 import { RecordScan } from './format/record-scan.js';
 import { takenText } from './format/record-text.js';
 import { JournalError } from './journal-error.js';
 import { type Disk, type JournalFile, syncFolder } from './journal-file.js';
 import type { KnownOutcomes } from './known-outcomes.js';
+
+interface RewriteOptions {
+  readonly withoutFailed: boolean;
+  /** The first line, if the file has lost it. */
+  readonly header?: string | undefined;
+}
 
 /**
  * Writes a journal anew, without lines that no run needs, and puts it in place of the old one at the end. The old file is
@@ -15,12 +22,15 @@ export function* rewrite(
   file: JournalFile,
   disk: Disk,
   known: KnownOutcomes,
-  options: { readonly withoutFailed: boolean },
+  options: RewriteOptions,
 ): Generator<void, void> {
   const path = `${file.real}.new`;
   let isDone = false;
   try {
+    // A frozen run may still have this file open.
+    rmSync(path, { force: true });
     yield* writeTo(path, file, disk, known, options);
+    file.lock.check();
     file.abandon();
     disk.renameSync(path, file.real);
     isDone = true;
@@ -36,12 +46,12 @@ function* writeTo(
   path: string,
   file: JournalFile,
   disk: Disk,
-  { waiting }: KnownOutcomes,
-  { withoutFailed }: { readonly withoutFailed: boolean },
+  { waiting, torn }: KnownOutcomes,
+  { withoutFailed, header = '' }: RewriteOptions,
 ): Generator<void, void> {
   const target = disk.openSync(path, 'w', 0o600);
   const scan = new RecordScan();
-  const reader = file.lines(0);
+  const reader = file.lines(0, file.size - torn);
   const stillWaiting: number[] = [];
   let size = 0;
   let place = 0;
@@ -57,7 +67,7 @@ function* writeTo(
   let from = 0;
   let to = 0;
   const copy = (bytes: Uint8Array, start: number, end: number): boolean => {
-    if (!scan.read(bytes, start, end)) return false;
+    if (!scan.read(bytes, start, end)) throw changedError(file.path);
     const { kind, isFailed, number } = scan;
     // A line before may have been deleted.
     if (kind === 'taken') place = Math.max(place, number);
@@ -80,6 +90,8 @@ function* writeTo(
   };
   try {
     copyAccess(file.file, target);
+    const first = Buffer.from(header);
+    write(first, 0, first.length);
     let goesOn = true;
     while (goesOn) {
       goesOn = reader.readBlock(copy);
@@ -88,6 +100,7 @@ function* writeTo(
       to = 0;
       yield;
     }
+    if (reader.offset < reader.end) throw changedError(file.path);
     const last = Buffer.from(takenText(kept, stillWaiting, size));
     write(last, 0, last.length);
     disk.fsyncSync(target);

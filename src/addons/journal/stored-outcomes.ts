@@ -1,11 +1,12 @@
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Restored } from '../../base/contract/source.js';
+import { changedError } from './format/damaged-lines.js';
 import { decodeFailure, type Failure } from './format/failure-codec.js';
-import { RecordScan } from './format/record-scan.js';
+import { parse, RecordScan } from './format/record-scan.js';
 import { childText, idText, numberText } from './format/record-text.js';
 import { fromText } from './format/value-text.js';
 import type { JournalFile, LineReader } from './journal-file.js';
-import { type KnownOutcomes, parse } from './known-outcomes.js';
+import type { KnownOutcomes } from './known-outcomes.js';
 import { Receipt, type SeveralResults } from './taken-outcomes.js';
 
 /** The record of an outcome, as far as it is delivered again. */
@@ -32,6 +33,7 @@ export const historyOf = ({ task, failure }: OutcomeRecord): readonly FailedAtte
 
 /** Reads outcomes that the consumer has not taken, or all of them, to deliver them again. */
 export class StoredOutcomes {
+  private readonly path: string;
   private readonly reader: LineReader;
   private readonly scan = new RecordScan();
   private readonly wanted: ReadonlySet<number> | undefined;
@@ -44,6 +46,7 @@ export class StoredOutcomes {
     if (!isAll) for (const place of known.waiting) first = Math.min(first, place);
     const from = known.placeBefore(first);
     this.wanted = isAll ? undefined : new Set(known.waiting);
+    this.path = file.path;
     this.reader = file.lines(from.offset);
     this.place = from.count;
     this.end = known.count;
@@ -53,8 +56,8 @@ export class StoredOutcomes {
   next(): StoredOutcome[] | undefined {
     if (this.place >= this.end) return undefined;
     const found: StoredOutcome[] = [];
-    this.reader.readBlock((bytes, start, end) => {
-      this.scan.read(bytes, start, end);
+    const goesOn = this.reader.readBlock((bytes, start, end) => {
+      if (!this.scan.read(bytes, start, end)) throw changedError(this.path);
       const { kind, number } = this.scan;
       // A line before may have been deleted.
       if (kind === 'taken') this.place = Math.max(this.place, number);
@@ -63,6 +66,7 @@ export class StoredOutcomes {
       if (this.wanted?.has(place) !== false) found.push({ record: parse(bytes, start, end), place });
       return this.place < this.end;
     });
+    if (!goesOn && this.place < this.end) throw changedError(this.path);
     return found;
   }
 }

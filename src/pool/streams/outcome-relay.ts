@@ -23,6 +23,7 @@ export class OutcomeRelay implements FeedPorts {
   readonly source: Source;
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
   readonly timed: boolean;
+  readonly check: ResultSink['check'];
   private readonly request: FeedRequest;
   private readonly sink: ResultSink;
   private readonly feed: Listener;
@@ -32,6 +33,7 @@ export class OutcomeRelay implements FeedPorts {
     const { marks } = request;
     this.marks = marks && ((values) => feed.whileOpen(() => marks(values)));
     this.timed = sink.timed;
+    this.check = sink.check?.bind(sink);
     this.request = request;
     this.sink = sink;
     this.feed = feed;

@@ -114,7 +114,7 @@ describe('the package', () => {
     expect(packed.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);
   });
 
-  test.each(['threads', 'rxjs', 'tslib', 'devalue', 'log-update', '@observablehq/plot'])(
+  test.each(['threads', 'rxjs', 'tslib', 'log-update', '@observablehq/plot'])(
     'has the licence of %s, which is in its bundles',
     (name) => expect(readInstalled('dist/LICENSES.txt')).toMatch(new RegExp(`^${name} \\d`, 'm')),
   );

@@ -21,7 +21,6 @@ it('results wait for the disk in their order, and do not count as taken until th
     nextChild: 0,
     keepsFailures: false,
     append: (_text, done) => stored.push(done),
-    cannotWrite: (_task, what) => new Error(what),
     close: (done) => done(),
   };
   const got: unknown[] = [];

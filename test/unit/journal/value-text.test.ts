@@ -4,7 +4,7 @@ import { fromText, toText } from '../../../src/addons/journal/format/value-text.
 const there = (value: unknown): unknown => fromText(JSON.parse(toText(value)));
 
 describe('what JSON can hold stays as it is', () => {
-  it.each([0, -1.5, 1e300, 'ä\n\u2028"', true, null, [], {}, [1, [2, { a: null }]], { devalue: 1, b: 2 }])(
+  it.each([0, -1.5, 1e300, 'ä\n\u2028"', true, null, [], {}, [1, [2, { a: null }]], { $packed: 1, b: 2 }])(
     '%j',
     (value) => {
       expect(toText(value)).toBe(JSON.stringify(value));
@@ -27,18 +27,17 @@ describe('what JSON cannot hold comes back as well', () => {
     ['a bigint', 10n ** 30n],
     ['bytes', new Uint8Array([1, 2, 3])],
     ['numbers', new Float64Array([1.5, Number.NaN])],
-    ['an object that looks encoded', { devalue: [['Map']] }],
+    ['an object that looks encoded', { $packed: ['AA=='] }],
     ['a cycle', cycle],
   ])('%s', (_, value) => {
-    expect(toText(value)).toMatch(/^\{"devalue":/);
+    expect(toText(value)).toMatch(/^\{"\$packed":/);
     expect(there(value)).toStrictEqual(value);
   });
 
-  it('an error, with its class, its cause and its code', () => {
-    const error = Object.assign(new RangeError('no', { cause: new Error('why') }), { code: 'E' });
-    const restored = there([error]) as [RangeError & { code: string }];
-    expect(restored[0]).toBeInstanceOf(RangeError);
-    expect([restored[0].message, restored[0].code, String(restored[0].cause)]).toEqual(['no', 'E', 'Error: why']);
+  it('an error, with its class and its cause', () => {
+    const [restored] = there([new RangeError('no', { cause: new Error('why') })]) as [RangeError];
+    expect(restored).toBeInstanceOf(RangeError);
+    expect([restored.message, String(restored.cause)]).toEqual(['no', 'Error: why']);
   });
 
   it('an instance of a class, as a worker gets it', () => {

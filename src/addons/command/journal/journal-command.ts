@@ -1,12 +1,8 @@
-import { Buffer } from 'node:buffer';
-import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { originalError } from '../../../base/errors/original-error.js';
-import { HEADER_START } from '../../journal/format/record-text.js';
-import { JournalError } from '../../journal/journal-error.js';
 import { type JournalContent, readJournal } from '../../journal/read-journal.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
@@ -36,8 +32,8 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
     if (given.help) await print([JOURNAL_HELP]);
     else if (file === undefined || others.length > 1) throw new UsageError('one FILE is needed: a journal');
     else if (given.results && given.failed) throw new UsageError('--results and --failed exclude each other');
-    else if (given.results) await print(results(open(file), textOf));
-    else if (given.failed) await print(failedTasks(open(file), textOf));
+    else if (given.results) await print(results(readJournal(file), textOf));
+    else if (given.failed) await print(failedTasks(readJournal(file), textOf));
     else await print(await summary(file));
   } catch (error) {
     // Nobody reads the rest.
@@ -47,27 +43,6 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
     process.stderr.write(`rearguard journal: ${text}\n${isUsage ? 'Try rearguard journal --help\n' : ''}`);
     process.exitCode = isUsage ? 2 : 1;
   }
-}
-
-/**
- * Returns the content of a journal.
- *
- * @throws JournalError: the file begins with something else
- */
-function open(file: string): JournalContent {
-  // A file that is not there, or not complete, is for `readJournal` to explain.
-  const start = existsSync(file) && statSync(file).isFile() ? startOf(file) : '';
-  if (HEADER_START.startsWith(start)) return readJournal(file);
-  const message = `${file} is no journal of rearguard: FILE must be what --journal of rearguard run has written`;
-  throw new JournalError(file, message);
-}
-
-function startOf(file: string): string {
-  const bytes = Buffer.alloc(HEADER_START.length);
-  const fd = openSync(file, 'r');
-  const length = readSync(fd, bytes);
-  closeSync(fd);
-  return bytes.toString('utf8', 0, length);
 }
 
 /** Writes lines, as fast as they are read. */
@@ -97,7 +72,7 @@ async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => 
 }
 
 async function summary(file: string): Promise<string[]> {
-  const { startedAt, lastAt, runs, done, failed, ranMs, busyMs } = await open(file).summary();
+  const { startedAt, lastAt, runs, done, failed, ranMs, busyMs } = await readJournal(file).summary();
   const time = (at: number): string => new Date(at).toLocaleString('sv');
   const lines = [
     `${number(done)} done, ${number(failed)} failed, in ${count(runs, { one: 'run', many: 'runs' })}`,

@@ -1,5 +1,6 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import { TaskError, TaskTimeoutError, WorkerLostError } from '../../../base/errors/error-classes.js';
+import { snapshot } from '../../../base/serialization/pack-values.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import { encodeError } from '../../../base/wire/encode-error.js';
 import type { EncodedError } from '../../../base/wire/worker-frames.js';
@@ -14,6 +15,7 @@ export interface Failure {
   readonly timeout: number;
   readonly reason: string;
   readonly exitCode: number | undefined;
+  readonly signal?: string | undefined;
   readonly history: readonly FailureAttempt[];
 }
 
@@ -28,16 +30,20 @@ export interface FailureAttempt extends Omit<Failure, 'task' | 'history' | 'atte
 
 type ErrorFields = Omit<Failure, 'task' | 'history' | 'attempts'>;
 
+/** Unlike `structuredClone`, this keeps a `Buffer`, and refuses what could not be stored. */
+const copy = (value: unknown): unknown => snapshot('error', value, { remote: 'a journal' });
+
 function encodeTaskError(error: Error): ErrorFields {
   const lost = error instanceof WorkerLostError ? error : undefined;
   const late = error instanceof TaskTimeoutError ? error : undefined;
   return {
     kind: lost ? 'lost' : late ? 'timeout' : 'task',
     message: error.message,
-    cause: 'cause' in error && error.cause !== undefined ? encodeError(error.cause) : undefined,
+    cause: 'cause' in error && error.cause !== undefined ? encodeError(error.cause, copy) : undefined,
     timeout: late?.timeout ?? 0,
     reason: lost?.reason ?? '',
     exitCode: lost?.exitCode,
+    signal: lost?.signal,
   };
 }
 
@@ -55,12 +61,13 @@ export function encodeFailure(task: unknown, last: FailedAttempt, history: reado
 }
 
 function decodeTaskError(
-  { kind, message, cause, timeout, reason, exitCode }: ErrorFields,
+  { kind, message, cause, timeout, reason, exitCode, signal }: ErrorFields,
   task: unknown,
   attempts: number,
 ): Error {
   const original = cause && decodeError(cause);
-  if (kind === 'lost') return new WorkerLostError(message, task, attempts, { reason, exitCode, cause: original });
+  if (kind === 'lost')
+    return new WorkerLostError(message, task, attempts, { reason, exitCode, signal, cause: original });
   if (kind === 'timeout') return new TaskTimeoutError(message, task, attempts, timeout);
   return new TaskError(message, task, attempts, cause ? { cause: original } : undefined);
 }

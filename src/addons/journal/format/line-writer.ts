@@ -1,6 +1,8 @@
-import { toText } from './value-text.js';
+import { Checksums, END_LENGTH } from './checksum.js';
+import type { OutcomeTexts } from './outcome-texts.js';
 
 const ZERO = 0x30;
+const NEWLINE = 0x0a;
 
 /**
  * Writes records as bytes, one after the other. Strings that are put together from small pieces would have to be collected
@@ -8,10 +10,10 @@ const ZERO = 0x30;
  */
 export class LineWriter {
   private bytes = Buffer.allocUnsafeSlow(1 << 16);
+  private checksums = new Checksums(this.bytes);
   private end = 0;
-  /** Where the present record begins, and how many of its characters take more than one byte, in bytes. */
+  /** Where the present record begins. */
   private start = 0;
-  private surplus = 0;
 
   /** The records that were finished. Valid until the next one begins. */
   get records(): Uint8Array {
@@ -26,14 +28,13 @@ export class LineWriter {
   /** Begins a record, and drops one that was not finished. */
   begin(): this {
     this.end = this.start;
-    this.surplus = 0;
     return this;
   }
 
   /** Adds text that is part of the record as it is. */
   add(text: string): this {
     const { length } = text;
-    this.reserve(3 * length);
+    this.reserve(length < 1e6 ? 3 * length : Buffer.byteLength(text));
     const { bytes, end } = this;
     if (length < 16) {
       let at = 0;
@@ -47,17 +48,15 @@ export class LineWriter {
         return this;
       }
     }
-    const count = bytes.write(text, end);
-    this.end = end + count;
-    this.surplus += count - length;
+    this.end = end + bytes.write(text, end);
     return this;
   }
 
   /** Adds a value as JSON; see `toText`. @throws Error: it cannot be written */
-  value(value: unknown): this {
+  value(value: unknown, texts: OutcomeTexts): this {
     // `-0` is no whole number in JSON.
     const isCount = typeof value === 'number' && (value | 0) === value && value >= 0 && 1 / value > 0;
-    return isCount ? this.number(value) : this.add(toText(value));
+    return isCount ? this.number(value) : this.add(texts.take(value));
   }
 
   /** Adds a whole number from 0. */
@@ -79,8 +78,10 @@ export class LineWriter {
 
   /** Ends the record. */
   finish(): void {
-    const length = this.end - this.start - this.surplus;
-    this.add(',"length":').number(length).add('}\n');
+    this.reserve(END_LENGTH + 1);
+    this.checksums.write(this.start, this.end);
+    this.end += END_LENGTH;
+    this.bytes[this.end++] = NEWLINE;
     this.start = this.end;
   }
 
@@ -89,6 +90,7 @@ export class LineWriter {
     const bytes = Buffer.allocUnsafeSlow(Math.max(2 * this.bytes.length, this.end + count));
     this.bytes.copy(bytes, 0, 0, this.end);
     this.bytes = bytes;
+    this.checksums = new Checksums(bytes);
   }
 }
 

@@ -1,8 +1,9 @@
+import { Checksums } from './checksum.js';
+
 /** What a line is, as far as the start of its text tells. */
 export type LineKind = 'n' | 'id' | 'child' | 'taken' | 'started' | 'rearguard';
 
 const QUOTE = 0x22;
-const COLON = 0x3a;
 const ZERO = 0x30;
 const KINDS = new Map<number, LineKind>([
   [0x6e, 'n'],
@@ -12,9 +13,11 @@ const KINDS = new Map<number, LineKind>([
   [0x73, 'started'],
   [0x72, 'rearguard'],
 ]);
-/** Characters of `,"length":` */
-const LENGTH_NAME = 10;
 const text = new TextDecoder();
+
+/** Parses a whole line. */
+export const parse = <V>(bytes: Uint8Array, start: number, end: number): V =>
+  JSON.parse(text.decode(bytes.subarray(start, end))) as V;
 
 /** Reads as much of a line as a resumed run needs to know, from its bytes. One object reads all lines, so that none is allocated. */
 export class RecordScan {
@@ -26,10 +29,12 @@ export class RecordScan {
   idEnd = 0;
   isFailed = false;
   hasChildren = false;
+  private checksums: Checksums | undefined;
 
   /** Reads the line from `start` to `end`, without its line break. Returns false if it is no whole record. */
   read(bytes: Uint8Array, start: number, end: number): boolean {
-    if (!hasItsLength(bytes, start, end)) return false;
+    if (this.checksums?.bytes !== bytes) this.checksums = new Checksums(bytes);
+    if (!this.checksums.isRight(start, end)) return false;
     const kind = KINDS.get(bytes[start + 2] as number);
     if (!kind) return false;
     this.kind = kind;
@@ -52,22 +57,6 @@ export class RecordScan {
     this.hasChildren = next === 0x66;
     return true;
   }
-}
-
-/** Whether the line says how long it is, and is as long as that. */
-function hasItsLength(bytes: Uint8Array, start: number, end: number): boolean {
-  let at = end - 2;
-  let length = 0;
-  for (let unit = 1; at > start; at--) {
-    const digit = (bytes[at] as number) - ZERO;
-    if (digit < 0 || digit > 9) break;
-    length += digit * unit;
-    unit *= 10;
-  }
-  if (bytes[at] !== COLON || bytes[start] !== 0x7b) return false;
-  const bodyEnd = at + 1 - LENGTH_NAME;
-  // The length is in characters, which is the number of bytes unless there are letters beyond ASCII.
-  return bodyEnd - start === length || text.decode(bytes.subarray(start, Math.max(start, bodyEnd))).length === length;
 }
 
 /** Returns the position after a JSON string that begins at `start`. */

@@ -1,5 +1,8 @@
+import { inspect } from 'node:util';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import { finish } from './checksum.js';
 import { encodeFailure } from './failure-codec.js';
+import { sizeWith } from './outcome-texts.js';
 import { toText } from './value-text.js';
 
 /*
@@ -13,8 +16,8 @@ import { toText } from './value-text.js';
  *   {"started":1766400000000,"cut":57}      a later run went on here, and cut off so many bytes of a torn last line
  *
  * Right after that comes "error" if the task has failed, or "firstChild" if it has child tasks. The last property is
- * "length", the number of characters before it. A reader can therefore tell a whole record from a part of one, and what
- * it must know of it, without parsing the JSON.
+ * "crc", the checksum of the bytes before it. A reader can therefore tell a whole record from a torn or damaged one, and
+ * what it must know of it, without parsing the JSON.
  */
 
 export const VERSION = 1;
@@ -33,9 +36,6 @@ export interface Header {
   readonly at: number;
 }
 
-/** Ends a record. */
-export const finish = (body: string): string => `${body},"length":${body.length}}\n`;
-
 export const headerText = ({ version, name, tasks, solver, at }: Header): string => {
   const named = solver === undefined ? '' : `,"solver":${JSON.stringify(solver)}`;
   return finish(
@@ -52,7 +52,27 @@ export const childText = (number: number): string => `{"child":${number}`;
 export const attemptText = (worker: number, at: number, ranMs: number | undefined, attempts: number): string =>
   `,"worker":${worker},"at":${at}${ranMs === undefined ? '' : `,"ms":${Math.round(ranMs * 1000) / 1000}`}${attempts > 1 ? `,"attempts":${attempts}` : ''}`;
 
+/** Any failure gets its record. A task that cannot be stored is described, and an error that is too large is cut. */
 export function failureText(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[], at: number): string {
+  const described = (): string => inspect(task, { breakLength: Number.POSITIVE_INFINITY, customInspect: false });
+  const cut = (): FailedAttempt => ({ ...last, logs: undefined, error: new Error(last.error.message.slice(0, 1000)) });
+  for (const text of [
+    () => wholeFailureText(task, last, history, at),
+    () => wholeFailureText(described(), last, history, at),
+    () => wholeFailureText(task, cut(), [cut()], at),
+  ]) {
+    try {
+      const whole = text();
+      sizeWith(0, whole);
+      return whole;
+    } catch {
+      // The next one leaves out something else.
+    }
+  }
+  return wholeFailureText('a task that cannot be stored', cut(), [cut()], at);
+}
+
+function wholeFailureText(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[], at: number): string {
   const logs = last.logs && `,"logs":${JSON.stringify(last.logs.map(({ text }) => text))}`;
   const cause: unknown = last.error.cause ?? last.error;
   const error = JSON.stringify(String(cause instanceof Error ? `${cause.name}: ${cause.message}` : last.error.message));

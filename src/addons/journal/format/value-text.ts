@@ -1,73 +1,64 @@
-import { stringify, unflatten } from 'devalue';
-import { decodeError } from '../../../base/wire/decode-error.js';
-import { encodeError } from '../../../base/wire/encode-error.js';
-import type { EncodedError } from '../../../base/wire/worker-frames.js';
+import { deserialize, serialize } from 'node:v8';
+import { pack, unpack } from '../../../base/serialization/pack-values.js';
+import { SeenObjects } from '../../../base/serialization/seen-objects.js';
+import { hasNoNames } from '../../../base/serialization/value-format.js';
 
 /** The only property of an object that stands for a value which JSON cannot hold. */
-const ENCODED = 'devalue';
+const PACKED = '$packed';
+type PackedText = readonly [bytes?: string, natives?: string];
 
-/** Deeper values are encoded, because a cycle has no end. */
+/** Deeper values are packed, because parsers of JSON have limits. */
 const MAX_DEPTH = 24;
+/** From this length, listing the keys of an array takes longer than `hasNoNames`. */
+const LONG_ARRAY = 256;
 
 /**
- * Writes a value as JSON. Values that JSON cannot hold, such as `undefined`, dates, maps, bytes and cycles, become
- * `{"devalue": […]}`, in the form of the package devalue.
+ * Writes a value as JSON. What JSON would change, such as dates, maps, bytes and an object that is held twice, is packed
+ * as it is for a worker, and becomes `{"$packed": […]}` in base64. So whatever has travelled comes back equal.
  *
- * @throws Error: the value cannot be written, for example because it is a shared buffer
+ * @throws DOMException: `DataCloneError`, if a part of it exists only in this process. Or what a getter throws.
  */
 export function toText(value: unknown): string {
-  switch (typeof value) {
-    case 'number':
-      if (Number.isFinite(value) && !Object.is(value, -0)) return String(value);
-      break;
-    case 'string':
-      return JSON.stringify(value);
-    case 'boolean':
-      return String(value);
-    case 'object':
-      if (fitsJson(value, MAX_DEPTH) && !isEncoded(value)) return JSON.stringify(value);
-  }
-  return `{"${ENCODED}":${encode(value)}}`;
+  if (value === undefined) return `{"${PACKED}":[]}`;
+  if (fitsJson(value, MAX_DEPTH) && !isPacked(value)) return JSON.stringify(value);
+  const packed = pack(value, { remote: 'a journal' });
+  if (!Array.isArray(packed)) return `{"${PACKED}":["${base64(packed)}"]}`;
+  const [bytes, ...natives] = packed;
+  return `{"${PACKED}":["${base64(bytes as Uint8Array)}","${base64(serialize(natives))}"]}`;
 }
 
 /** Restores a value from the parsed text of `toText`. */
-export const fromText = (parsed: unknown): unknown =>
-  isEncoded(parsed) ? unflatten(parsed[ENCODED] as never, { Error: (e: EncodedError) => decodeError(e) }) : parsed;
-
-function encode(value: unknown): string {
-  const reducers = { Error: (each: unknown) => each instanceof Error && encodeError(each) };
-  try {
-    return stringify(value, reducers);
-  } catch {
-    // An instance of a class is written as a worker gets it.
-    return stringify(structuredClone(value), reducers);
-  }
+export function fromText(parsed: unknown): unknown {
+  if (!isPacked(parsed)) return parsed;
+  const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
+  return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
 }
 
-const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } =>
-  typeof value === 'object' && value !== null && ENCODED in value && Object.keys(value).length === 1;
+const base64 = ({ buffer, byteOffset, length }: Uint8Array): string =>
+  Buffer.from(buffer, byteOffset, length).toString('base64');
+
+const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } =>
+  typeof value === 'object' && value !== null && PACKED in value && Object.keys(value).length === 1;
 
 /** Whether JSON gives the same value back. */
-function fitsJson(value: unknown, depth: number): boolean {
-  switch (typeof value) {
-    case 'string':
-    case 'boolean':
-      return true;
-    case 'number':
-      return Number.isFinite(value) && !Object.is(value, -0);
-    case 'object':
-      break;
-    default:
-      return false;
-  }
+function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
   if (value === null) return true;
-  if (depth === 0) return false;
+  if (depth === 0 || typeof (value as { toJSON?: unknown }).toJSON === 'function') return false;
+  // The root need not be noted: what holds it again is met twice.
+  if (seen?.meet(value) !== undefined) return false;
+  let met = seen;
+  const fits = (member: unknown): boolean => {
+    if (typeof member === 'object') met ??= new SeenObjects();
+    return fitsJson(member, depth - 1, met);
+  };
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) if (!fitsJson(value[i], depth - 1)) return false;
+    for (let at = 0; at < value.length; at++) if (!fits(value[at])) return false;
     // A match of a regular expression has names beside its elements.
-    return value.length > 1000 || Object.keys(value).length === value.length;
+    return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasNoNames(value);
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  for (const key in value) if (!fitsJson((value as Record<string, unknown>)[key], depth - 1)) return false;
+  for (const key in value) if (!fits((value as Record<string, unknown>)[key])) return false;
   return true;
 }

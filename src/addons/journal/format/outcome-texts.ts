@@ -1,0 +1,57 @@
+import type { Task } from '../../../base/contract/task.js';
+import { cloneError } from '../../../base/serialization/clone-error.js';
+import { toText } from './value-text.js';
+
+/** A record is read as one string, and V8 has none above 536 MB. The rest is room for what `isSmall`, and for the id. */
+const MAX_BYTES = 500e6;
+
+const tooLarge = (): Error =>
+  new RangeError(`a journal stores at most ${MAX_BYTES / 1e6} MB for one task: write large results to files`);
+
+/** Returns the size of a record with one more text. @throws RangeError: it could not be read again */
+export function sizeWith(size: number, text: string): number {
+  const sum = size + Buffer.byteLength(text) + 1;
+  if (sum <= MAX_BYTES) return sum;
+  throw tooLarge();
+}
+
+/** Whether a value can surely be stored. */
+const isSmall = (value: unknown): boolean =>
+  typeof value === 'number' || value === undefined || (typeof value === 'string' && value.length < 2e6);
+
+/** Finds out whether an outcome can be stored before it counts, and keeps the texts until the record is written. */
+export class OutcomeTexts {
+  private readonly texts = new WeakMap<object, string>();
+  /** Size of the results so far, of tasks that give several. */
+  private readonly sizes = new WeakMap<Task, number>();
+
+  /** See `ResultSink.check`. */
+  check(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
+    if (!isPart && !children && isSmall(result) && isSmall(task.value)) return;
+    let size = this.sizes.get(task) ?? 0;
+    if (isPart) return void this.sizes.set(task, this.add(size, 'result', result));
+    if (!isSmall(task.value)) size = this.add(size, 'task', task.value);
+    if (!isSmall(result)) size = this.add(size, 'result', result);
+    if (children) for (const child of children) size = this.add(size, 'child task', child);
+  }
+
+  /** Returns the text of a value that was checked, and forgets it. */
+  take(value: unknown): string {
+    const text = typeof value === 'object' && value !== null ? this.texts.get(value) : undefined;
+    if (text === undefined) return toText(value);
+    this.texts.delete(value as object);
+    return text;
+  }
+
+  private add(size: number, root: string, value: unknown): number {
+    try {
+      const text = toText(value);
+      if (typeof value === 'object' && value !== null) this.texts.set(value, text);
+      return sizeWith(size, text);
+    } catch (thrown) {
+      const { code, message } = Object(thrown) as NodeJS.ErrnoException;
+      const isTooLong = code === 'ERR_STRING_TOO_LONG' || message === 'Invalid string length';
+      throw isTooLong ? tooLarge() : cloneError(root, value, thrown);
+    }
+  }
+}
