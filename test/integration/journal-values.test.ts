@@ -134,7 +134,7 @@ it('results, tasks, child tasks, dead letters and ids come back as they were del
 });
 
 it('a child task that was left is executed with the value that its parent gave', async () => {
-  const row = { at: new Date(1) };
+  const row = { name: 'twice' };
   const solve: Solve<unknown, unknown> = (task, { enqueue }) => (task === 0 ? void enqueue([row, row]) : task);
   const { run } = job({ scheduler: numbered(1), solve: solve as never });
   await run({ killAfter: 1 });

@@ -15,9 +15,22 @@ export function sizeWith(size: number, text: string): number {
   throw tooLarge();
 }
 
-/** Whether a value can surely be stored. */
-const isSmall = (value: unknown): boolean =>
-  typeof value === 'number' || value === undefined || (typeof value === 'string' && value.length < 2e6);
+/** A small record has at most so many fields, and so many characters in each. */
+const FEW = 32;
+const SHORT = 1000;
+
+/** Whether a value can surely be stored, and in 12 MB. Tiny tasks would be slowed down by keeping their texts. */
+function isSmall(value: unknown, depth = 0): boolean {
+  if (typeof value === 'string') return value.length < (depth === 0 ? 2e6 : SHORT);
+  if (typeof value !== 'object') return typeof value === 'number' || typeof value === 'boolean' || value === undefined;
+  if (value === null) return true;
+  if (depth === 2 || Object.getPrototypeOf(value) !== Object.prototype) return false;
+  let count = 0;
+  for (const key in value) {
+    if (++count > FEW || key.length > SHORT || !isSmall(value[key as never], depth + 1)) return false;
+  }
+  return true;
+}
 
 /** Finds out whether an outcome can be stored before it counts, and keeps the texts until the record is written. */
 export class OutcomeTexts {

@@ -49,16 +49,20 @@ function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
   // The root need not be noted: what holds it again is met twice.
   if (seen?.meet(value) !== undefined) return false;
   let met = seen;
-  const fits = (member: unknown): boolean => {
-    if (typeof member === 'object') met ??= new SeenObjects();
-    return fitsJson(member, depth - 1, met);
-  };
   if (Array.isArray(value)) {
-    for (let at = 0; at < value.length; at++) if (!fits(value[at])) return false;
+    for (let at = 0; at < value.length; at++) {
+      const member: unknown = value[at];
+      if (typeof member === 'object') met ??= new SeenObjects();
+      if (!fitsJson(member, depth - 1, met)) return false;
+    }
     // A match of a regular expression has names beside its elements.
     return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasNoNames(value);
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  for (const key in value) if (!fits((value as Record<string, unknown>)[key])) return false;
+  for (const key in value) {
+    const member: unknown = value[key as never];
+    if (typeof member === 'object') met ??= new SeenObjects();
+    if (!fitsJson(member, depth - 1, met)) return false;
+  }
   return true;
 }
