@@ -18,7 +18,7 @@ workerPool({
   isolation,
   ordered,
   setupData: begun,
-  journal: fileJournal(journal, { syncMs, name: 'crashes' }),
+  journal: fileJournal(journal, { syncMs, job: 'crashes' }),
 }).subscribe({
   next(result) {
     writeSync(takenFile, `${result.slice(0, result.indexOf(':'))}\n`);

@@ -16,7 +16,7 @@ workerPool({
   ...(tasks === 'id' ? byId : { scheduler: (from) => numbers(from) }),
   worker: new URL('../add-one.worker.mjs', import.meta.url),
   size: 2,
-  journal: fileJournal(path),
+  journal: fileJournal(path, { force: true }),
 }).subscribe({
   next() {
     process.send?.({ ms: performance.now() - startedAt, mb: process.resourceUsage().maxRSS / 1024 });

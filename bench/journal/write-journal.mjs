@@ -8,7 +8,7 @@ const { headerText, takenText } = await importSource('addons/journal/format/reco
 /** Writes a journal with the outcomes of so many tasks, as a run would, in a second or two. */
 export function writeJournal(path, count, tasks) {
   const file = openSync(path, 'w');
-  writeSync(file, headerText({ version: 1, name: '', tasks, at: Date.now() }));
+  writeSync(file, headerText({ version: 1, job: { worker: 'none', aliases: [], text: '' }, tasks, at: Date.now() }));
   const lines = new LineWriter();
   lines.clear();
   for (let n = 0; n < count; n++) {

@@ -13,6 +13,7 @@ import type { FeedConfig } from '../dispatch/plan/model/feed.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
+import type { KeptRun } from './streams/stream-journal.js';
 
 /**
  * How a feed ended. `undefined`: every task has its outcome, and the consumer has received all of them. `isOrderly`:
@@ -23,6 +24,8 @@ export type Ending = { readonly error: unknown; readonly isOrderly?: true } | un
 /** One stream of tasks for a pool to work through. */
 export interface FeedRequest {
   readonly open: OpenSource<unknown>;
+  /** Present if the stream has a journal. */
+  readonly kept?: KeptRun | undefined;
   /** Name of the solver, if the workers have named solvers. */
   readonly solver?: string | undefined;
   readonly queue: QueueKind;

@@ -196,7 +196,7 @@ describe('a file that is no journal for this job is left as it is:', () => {
   });
 
   it.each([
-    ['another name', { journal: { name: 'other' } }, 'this is the journal of "", not of "other"'],
+    ['another job', { journal: { job: 'other' } }, 'of [a function], not of [a function, other]'],
     ['another identity', { id: String }, 'was begun with no option id and cannot go on with it'],
   ])('%s', async (_, options, message) => {
     const { run, path } = job({ scheduler: numbered(2) });

@@ -296,7 +296,7 @@ describe('a stream that could not go on is refused at once:', () => {
   it.each<[object, RegExp]>([
     [{ replay: 'all' }, /replay must be one of none, results: got "all"/],
     [{ syncMs: 0 }, /syncMs must be a number of milliseconds above 0/],
-    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, repeatedIds, syncMs, name/],
+    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, repeatedIds, syncMs, job, force/],
   ])('%o', (options, message) => {
     expect(() => fileJournal('x', options)).toThrow(message);
   });

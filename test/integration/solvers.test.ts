@@ -85,7 +85,7 @@ describe('a journal', () => {
       all(workerPool({ scheduler: [1], worker, solver, id: String, journal: fileJournal(path) }));
     await expect(run('c' as 'a')).rejects.toThrow('solver must be one of a, b');
     expect([await run('a'), await run('a')]).toEqual([[1], []]);
-    await expect(run('b')).rejects.toThrow('begun with solver "a" and cannot go on with solver "b"');
+    await expect(run('b')).rejects.toThrow('of [a function, solver "a"], not of [a function, solver "b"]');
   });
 });
 

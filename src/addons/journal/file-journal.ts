@@ -39,8 +39,21 @@ export interface FileJournalOptions {
    * with a `JournalError`, and `skip` passes over the second task. Default `error`.
    */
   readonly repeatedIds?: 'error' | 'skip' | undefined;
-  /** Name of the job. A run whose journal has another name is refused, so that two jobs do not mix. Default: no name. */
-  readonly name?: string | undefined;
+  /**
+   * A text that tells this job from others with the same worker, such as its settings. A journal that has outcomes of
+   * another job is refused with a `JournalError` that names both. Default: none.
+   *
+   * Without this text, a job is its worker and its `solver`. A worker file is known by its path, not by its content. It
+   * stays the same if the journal moves, or both move together, or it has the same place in a package of the same name.
+   * A hash that a bundler has added to its name is ignored. Hosts are known by the `name` of their pool. Workers that are
+   * given as functions cannot be told apart, so name their jobs here.
+   */
+  readonly job?: string | undefined;
+  /**
+   * Whether to go on with the journal of another job. Its outcomes count for this job, and it belongs to this job from
+   * then on. Tasks that are known by number still cannot go on by `id`, nor the other way round. Default false.
+   */
+  readonly force?: boolean | undefined;
 }
 
 /** A journal in a file. Made by `fileJournal`. */
@@ -61,7 +74,8 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
   retryFailed: or(flag, false),
   repeatedIds: or(oneOf('error', 'skip'), 'error'),
   syncMs: or((given, option) => (given === 'always' ? given : milliseconds(given, option)), 1000),
-  name: or(text, ''),
+  job: or(text, ''),
+  force: or(flag, false),
 };
 
 /**
@@ -81,12 +95,17 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * `SharedArrayBuffer`, a `Blob`, a port), or if they need more than 500 MB in the file. The record of a task that cannot be
  * stored has a text that describes it.
  *
+ * **A task that kills the whole process** fails after about five such ends, with a `TaskError` that names it. To find it,
+ * the runs after a crash do their first tasks one at a time. Then they run the suspect after longer and longer pauses,
+ * from 1 s on, each twice as long as the last run lived. It is blamed only if the end of the process moves with its
+ * start, so kills from outside do not count, unless they wait for that task. `retryFailed` runs it again.
+ *
  * **Not for a broker** A task that is done is passed over without a call, so a message that is delivered again would never
  * be acknowledged. A stream with `payload` or `onOutcome` is refused.
  *
  * **Cancellation** Tasks that were cancelled, or given up by `drain()`, have no outcome: the next run executes them.
  *
- * @param path - the file. It is made by the first run. `<path>.lock` lies beside it during a run.
+ * @param path - the file. It is made by the first run. `<path>.lock` and `<path>.running` lie beside it during a run.
  * @param options - what a resumed run emits, and how the disk is treated.
  * @returns a journal for any number of runs, one after the other. A run errors with `JournalError` if another process uses
  * the file or has taken it over, if the file is damaged or no journal, or if the disk is full.
@@ -107,7 +126,7 @@ export function journalOn(disk: Disk, path: string, options?: FileJournalOptions
   const settings: JournalSettings = { ...checkAll(options, RULES), path: checkedPath, disk };
   return {
     path: checkedPath,
-    name: settings.name,
+    job: settings.job,
     follow(stream: KeptStream) {
       checkStream(stream);
       return () => new JournalRun(stream, settings);

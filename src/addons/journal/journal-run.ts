@@ -1,10 +1,30 @@
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { OpenSource, Restored } from '../../base/contract/source.js';
+import type { FeedId, Task } from '../../base/contract/task.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
-import type { KeptRun, KeptStream, MakeSink, ResultConsumer, ResultSink, SinkEvents } from '../../pool/extension.js';
+import type {
+  Dispatcher,
+  KeptRun,
+  KeptStream,
+  MakeSink,
+  ResultConsumer,
+  ResultSink,
+  SinkEvents,
+} from '../../pool/extension.js';
 import { atExit } from './at-exit.js';
-import { type Header, headerText, type Identity, startedText, takenText, VERSION } from './format/record-text.js';
+import { CrashFile } from './crashes/crash-file.js';
+import { CrashWatch } from './crashes/crash-watch.js';
+import {
+  type Header,
+  headerText,
+  type Identity,
+  type Job,
+  startedText,
+  takenText,
+  VERSION,
+} from './format/record-text.js';
 import { inTurns } from './in-turns.js';
+import { isSameJob, jobName, jobOf } from './job/job-identity.js';
 import { JournalError } from './journal-error.js';
 import { type Disk, JournalFile } from './journal-file.js';
 import { type Lock, lockJournal } from './journal-lock.js';
@@ -19,7 +39,8 @@ import { TaskNames } from './task-names.js';
 
 export interface JournalSettings {
   readonly path: string;
-  readonly name: string;
+  readonly job: string;
+  readonly force: boolean;
   readonly replay: 'none' | 'results';
   readonly retryFailed: boolean;
   readonly repeatedIds: 'error' | 'skip';
@@ -68,9 +89,15 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   /** Continues to restore outcomes when the consumer has taken some. */
   private restoreMore: (() => void) | undefined;
   private known: KnownOutcomes | undefined;
+  private readonly stream: KeptStream;
+  private pool: { readonly dispatcher: Dispatcher; readonly feed: FeedId } | undefined;
+  private crashes: CrashFile | undefined;
+  private watch: CrashWatch | undefined;
   inOrder: OutcomesByName | undefined;
 
-  constructor({ open, options }: KeptStream, settings: JournalSettings) {
+  constructor(stream: KeptStream, settings: JournalSettings) {
+    const { open, options } = stream;
+    this.stream = stream;
     this.options = options;
     this.settings = settings;
     this.open = (sink, patience) => new JournalSource(this, open, sink, patience).open();
@@ -86,6 +113,10 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   get isOrdered(): boolean {
     return this.options.ordered;
+  }
+
+  join(dispatcher: Dispatcher, feed: FeedId): void {
+    this.pool = { dispatcher, feed };
   }
 
   sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink {
@@ -126,6 +157,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       this.lock = lock;
       this.stayAtExit = atExit(() => {
         this.writeTaken();
+        // A task on this thread may have called `process.exit()`.
+        if (!this.pool?.dispatcher.hasLeases) this.crashes?.remove();
         lock.release();
       });
       this.file = this.openFile(lock);
@@ -177,6 +210,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   close(done: () => void): void {
     const { file } = this;
     clearTimeout(this.timer);
+    this.crashes?.remove();
+    this.watch?.leave();
     const unlock = (): void => {
       this.stayAtExit?.();
       this.lock?.release();
@@ -214,32 +249,48 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   /** Reads the journal, and prepares it for more. @throws JournalError */
   private *read(): Generator<void, KnownOutcomes> {
-    const { retryFailed, name, disk } = this.settings;
+    const { retryFailed, disk } = this.settings;
+    const job = jobOf(this.stream, this.settings.job, this.settings.path, this.real);
     let file = this.file as JournalFile;
     let { header, known } = yield* readOutcomes(file);
+    const before = known.job ?? header?.job;
     // A mistyped name leaves a journal without outcomes, which must not keep the right name out.
-    if (header?.name === name && known.count === 0 && header.solver !== this.options.solver) {
+    if (before && known.count === 0 && !isSameJob(before, job)) {
       file.truncate(0);
       ({ header, known } = yield* readOutcomes(file));
     }
-    if (header) this.refuseOther(header);
+    if (header) this.refuseOther(header, before ?? job, job);
     const at = Date.now();
     const tasks = this.identity;
-    const { solver } = this.options;
-    const first = headerText({ version: VERSION, name, tasks, solver, at });
+    const retried = retryFailed ? known.failed : 0;
+    const first = headerText({ version: VERSION, job, tasks, at });
     // Somebody has deleted a damaged first line. The records still show how the tasks are known.
     const isHeadless = !header && known.torn < file.size;
     if (isHeadless && known.count > 0) this.refuseOtherIdentity(known.hasNames ? 'id' : 'number');
     // In a new file, a frozen run that wakes up cannot write between our records.
-    if ((retryFailed && known.failed > 0) || isHeadless || file.lock.isSeized) {
+    if (retried > 0 || isHeadless || file.lock.isSeized) {
       yield* rewrite(file, disk, known, { withoutFailed: retryFailed, header: header ? undefined : first });
       file = this.openFile(file.lock);
       this.file = file;
       ({ header, known } = yield* readOutcomes(file));
     }
     if (known.torn > 0) file.truncate(file.size - known.torn);
-    file.append(header ? startedText(at, known.torn) : first);
+    const changed = JSON.stringify(job) === JSON.stringify(before) ? undefined : job;
+    file.append(header ? startedText(at, known.torn, changed) : first);
+    this.watchCrashes(header?.at ?? at, retried);
     return known;
+  }
+
+  /** Tasks on other machines cannot kill this process. */
+  private watchCrashes(journal: number, retried: number): void {
+    const { pool, names } = this;
+    if (!pool || !this.stream.crew.worker) return;
+    this.crashes = new CrashFile(this.real, journal);
+    const { found } = this.crashes;
+    if (!found || found.calm > 0) return;
+    const run = { ...pool, retried, nameOf: (task: Task) => names.describe(task), problem: this.problem.bind(this) };
+    this.watch = new CrashWatch(run, this.crashes, found);
+    pool.dispatcher.addPolicy(this.watch);
   }
 
   private get identity(): Identity {
@@ -247,15 +298,11 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   }
 
   /** @throws JournalError: the journal belongs to another job */
-  private refuseOther({ name, tasks, solver }: Header): void {
-    if (name !== this.settings.name) {
+  private refuseOther({ tasks }: Header, before: Job, job: Job): void {
+    if (!this.settings.force && !isSameJob(before, job)) {
       throw this.problem(
-        `this is the journal of ${JSON.stringify(name)}, not of ${JSON.stringify(this.settings.name)}`,
+        `this is the journal of another job: of [${jobName(before)}], not of [${jobName(job)}]. Give each job its own journal, or set force (--force) to count its outcomes for this job`,
       );
-    }
-    if (solver !== this.options.solver) {
-      const [was, is] = [solver, this.options.solver].map((each) => JSON.stringify(each));
-      throw this.problem(`this journal was begun with solver ${was} and cannot go on with solver ${is}`);
     }
     this.refuseOtherIdentity(tasks);
   }

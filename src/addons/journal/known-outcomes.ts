@@ -1,6 +1,6 @@
 import { judgeRest } from './format/damaged-lines.js';
 import { parse, RecordScan } from './format/record-scan.js';
-import { type Header, numbersOf, type Rows, VERSION } from './format/record-text.js';
+import { type Header, type Job, numbersOf, type Rows, VERSION } from './format/record-text.js';
 import { fromText } from './format/value-text.js';
 import { JournalError } from './journal-error.js';
 import type { JournalFile, LineReader } from './journal-file.js';
@@ -16,6 +16,8 @@ export class KnownOutcomes {
   /** Child tasks without an outcome, by their number. */
   readonly children: Map<number, unknown> = new Map();
   nextChild = 0;
+  /** Set if a later run has changed the job of the first line. */
+  job: Job | undefined;
   /** Number of outcomes. */
   count = 0;
   failed = 0;
@@ -92,7 +94,11 @@ export function* readOutcomes(
       if (!scan.read(bytes, start, end)) return reader.stopAt(offset);
       line++;
       const { kind, number } = scan;
-      if (kind === 'started' || kind === 'rearguard') return true;
+      if (kind === 'rearguard') return true;
+      if (kind === 'started') {
+        known.job = parse<{ job?: Job }>(bytes, start, end).job ?? known.job;
+        return true;
+      }
       if (kind === 'taken') {
         known.takenAt(number);
         without = parse<{ without: Rows }>(bytes, start, end).without;

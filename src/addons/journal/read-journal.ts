@@ -4,9 +4,10 @@ import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Percentiles } from '../../base/contract/pool-status.js';
 import { judgeRest } from './format/damaged-lines.js';
 import { parse, RecordScan } from './format/record-scan.js';
-import type { Header } from './format/record-text.js';
+import type { Header, Job } from './format/record-text.js';
 import { fromText } from './format/value-text.js';
 import { inTurns } from './in-turns.js';
+import { jobName } from './job/job-identity.js';
 import { JournalError } from './journal-error.js';
 import { DISK, LineReader } from './journal-file.js';
 import { readHeader } from './known-outcomes.js';
@@ -38,8 +39,8 @@ export interface JournalRecord {
 
 /** What a journal holds, in numbers. */
 export interface JournalSummary {
-  /** Name of the job; empty if it was given none. */
-  readonly name: string;
+  /** The job in words: its worker, its solver and the option `job`, as in `resize.worker.js, solver "small", May`. */
+  readonly job: string;
   /** How tasks are known: by their `number` in pull order, or by their `id`. */
   readonly tasks: 'number' | 'id';
   /** When the first run began, in milliseconds since the epoch. */
@@ -142,9 +143,9 @@ async function sumUp(path: string): Promise<JournalSummary> {
     }
   }
   // Somebody may have deleted a damaged first line.
-  const { name = '', tasks = first?.id === undefined ? 'number' : 'id', at: startedAt = first?.at ?? 0 } = header ?? {};
+  const { job, tasks = first?.id === undefined ? 'number' : 'id', at: startedAt = first?.at ?? 0 } = header ?? {};
   const counts = { runs, done, failed, childrenLeft: children, ranMs: histogram.read(), busyMs, tornBytes };
-  return { name, tasks, startedAt, lastAt, ...counts };
+  return { job: job ? jobName(job) : '', tasks, startedAt, lastAt, ...counts };
 }
 
 interface Lines {
@@ -175,8 +176,11 @@ async function* blocks(path: string): AsyncGenerator<Lines, void> {
       goesOn = reader.readBlock((bytes, start, end, offset) => {
         if (!scan.read(bytes, start, end)) return reader.stopAt(offset);
         line++;
-        if (scan.kind === 'started') lines.cuts.push(parse<{ cut: number }>(bytes, start, end).cut);
-        else if (scan.kind !== 'taken' && scan.kind !== 'rearguard') {
+        if (scan.kind === 'started') {
+          const { cut, job } = parse<{ cut: number; job?: Job }>(bytes, start, end);
+          lines.cuts.push(cut);
+          if (job && header) Object.assign(header, { job });
+        } else if (scan.kind !== 'taken' && scan.kind !== 'rearguard') {
           const record = parse<Line>(bytes, start, end);
           last = record.worker === undefined ? { ...record, worker: last.worker, at: last.at, ms: last.ms } : record;
           lines.outcomes.push(last);

@@ -1,6 +1,7 @@
+import { createHash } from 'node:crypto';
 import type { Task } from '../../base/contract/task.js';
 import type { LineWriter } from './format/line-writer.js';
-import { childText } from './format/record-text.js';
+import { childText, numberText } from './format/record-text.js';
 
 /** Knows by which name or number each unsettled task stands in the journal, as the beginning of its record. */
 export class TaskNames {
@@ -31,6 +32,16 @@ export class TaskNames {
     const name = this.take(task);
     if (name === undefined) lines.add('{"n":').number(task.index + this.shift);
     else lines.add(name);
+  }
+
+  /** Returns the name of a task without an outcome in words, in at most 120 characters. */
+  describe({ id, index }: Task): string {
+    const name = (this.children.get(id) ?? this.pulled.get(index) ?? numberText(index + this.shift)).replace(
+      /^\{"(\w+)":/,
+      (_, kind) => (kind === 'id' ? 'task ' : kind === 'n' ? 'task number ' : 'child task '),
+    );
+    if (name.length <= 120) return name;
+    return `${name.slice(0, 100)}… (${createHash('sha256').update(name).digest('hex').slice(0, 16)})`;
   }
 
   /** Forgets a task, and returns its name; undefined if it has the number after that of the task before. */

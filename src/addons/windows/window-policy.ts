@@ -107,7 +107,9 @@ export class WindowPolicy implements Policy, Assigner {
       const all = [...window.tasks];
       const worker = plan.steer(free, all);
       if (!worker) continue;
-      const tasks = all.slice(0, worker.remainingTasks);
+      const cuts = plan.state.policies.map((policy) => policy.cutWindow?.(worker, all) ?? all.length);
+      const tasks = all.slice(0, Math.min(worker.remainingTasks, ...cuts));
+      if (tasks.length === 0) return undefined;
       if (tasks.length > plan.rate.remaining) return plan.rate.nextAt;
       const isSuspect = (tasks[0] as Task).suspect;
       if ((isSuspect && worker.unanswered > 0) || plan.allowance(worker) === 0) return undefined;

@@ -3,8 +3,8 @@
  * `rearguard/journal` makes one.
  */
 export interface Journal {
-  /** Name of the job that it belongs to. Empty if it was given none. */
-  readonly name: string;
+  /** The text that names its job. Empty if it was given none. */
+  readonly job: string;
   /** @internal */
   follow(stream: never): unknown;
 }

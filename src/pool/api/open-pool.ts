@@ -75,7 +75,7 @@ export function openPool<T, R>(worker: unknown, given?: OpenPoolOptions): unknow
   const open = (): Pool<T, R> =>
     new Pool<T, R>(
       createPool(options, openLinks(checked, options), clockOf(checked)),
-      streams<T, R>(options),
+      streams<T, R>({ ...options, worker: checked }),
       checkTaskOptions,
     );
   return reuse.pool?.({ worker: checked, options }, open) ?? open();

@@ -135,7 +135,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     // Listen before any user code runs: the scheduler itself may abort the signal.
     if (request.signal && !this.cancelReason)
       this.stopListening = onAbort(request.signal, (reason) => this.cancel(reason));
-    const { patience } = this.pool;
+    const { patience, dispatcher } = this.pool;
+    request.kept?.join(dispatcher, this.id);
     const reuse = patience.checkClones && !request.adopt ? new ReuseWatch() : undefined;
     const source = this.cancelReason
       ? NO_SOURCE

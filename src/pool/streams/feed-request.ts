@@ -38,13 +38,15 @@ export type Destination = ResultConsumer & {
 /**
  * Prepares a stream of tasks, which can be run as often as its scheduler can be started.
  *
+ * @param crew - the options of the pool, with its worker
  * @throws OptionError: `scheduler` is not a scheduler.
  */
 export function streamOf<T, R>(
   scheduler: Scheduler<T>,
   options: CheckedSolveOptions<T, R>,
+  crew: object = options,
 ): (to: Destination) => FeedRequest {
-  return streamFrom(sourceFor<T>(scheduler, options.overflow), options, scheduler);
+  return streamFrom(sourceFor<T>(scheduler, options.overflow), options, crew, scheduler);
 }
 
 /**
@@ -66,6 +68,7 @@ export function sourceFor<T>(
 export function streamFrom<T, R>(
   open: OpenSource<T>,
   options: CheckedSolveOptions<T, R>,
+  crew?: object,
   scheduler?: Scheduler<T>,
 ): (to: Destination) => FeedRequest {
   const { resultCapacity, maxAttempts, timeout, retry, rerun, transferTask, signal, ordered, key, priority, total } =
@@ -79,12 +82,13 @@ export function streamFrom<T, R>(
   const routing = (perKey ?? affinity ?? id) && routingOf(options);
   const queue = { ranked: priority !== undefined, keyed: key !== undefined, ordered, routing };
   const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf, transferTask });
-  const stream = { scheduler, open, options } as unknown as KeptStream;
+  const stream = { scheduler, open, options, crew } as unknown as KeptStream;
   const begin = (options.journal as StreamJournal | undefined)?.follow(stream);
   return ({ inContext, isMission, ended, ...consumer }) => {
     const kept = begin?.();
     return {
       open: sourceInContext(kept?.open ?? stream.open, inContext),
+      kept,
       inContext,
       solver: options.solver,
       queue,

@@ -36,19 +36,21 @@ export interface Streams<T, R> {
 }
 
 /** Creates streams on an open pool. Each subscription, iteration or pair of web streams is one stream of tasks. */
-export function streams<T, R>(pool: CrewLimits): Streams<T, R> {
+export function streams<T, R>(pool: CrewLimits & { readonly worker?: unknown }): Streams<T, R> {
   const checked = (options: SolveOptions<T, R, unknown> | undefined): CheckedSolveOptions<T, R> =>
     fitToWindows(pool, checkSolveOptions<T, R>(options as SolveOptions<T, R> | undefined), options);
+  const of = (scheduler: Scheduler<T>, options: CheckedSolveOptions<T, R>): Request =>
+    streamOf(scheduler, options, pool);
   return {
-    values: (core, scheduler, options) => stream(core, 'values', streamOf(scheduler, checked(options))),
+    values: (core, scheduler, options) => stream(core, 'values', of(scheduler, checked(options))),
     outcomes: (core, scheduler, options) =>
-      stream(core, 'outcomes', streamOf(scheduler, fitToWindows(pool, checkOutcomesOptions(options), options))),
+      stream(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options), options))),
     inOrder: (core, scheduler, options) =>
-      stream(core, 'values', streamOf(scheduler, { ...checked(options), ...mapOptions(options) })),
-    iteration: (core, scheduler, options) => new ResultIterator(begin(core, streamOf(scheduler, checked(options)))),
+      stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options) })),
+    iteration: (core, scheduler, options) => new ResultIterator(begin(core, of(scheduler, checked(options)))),
     transform(core, options) {
       const checkedOptions = checked(options);
-      return createTransformStream(writtenStream<T>, ({ open }) => begin(core, streamFrom(open, checkedOptions)));
+      return createTransformStream(writtenStream<T>, ({ open }) => begin(core, streamFrom(open, checkedOptions, pool)));
     },
   };
 }

@@ -1,4 +1,7 @@
 import type { OpenSource } from '../../base/contract/source.js';
+import type { FeedId } from '../../base/contract/task.js';
+import type { CheckedWorker } from '../../crew/check-worker.js';
+import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { ResultConsumer } from '../../results/make-sink.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
@@ -9,6 +12,8 @@ export interface KeptStream {
   readonly scheduler: unknown;
   readonly open: OpenSource<unknown>;
   readonly options: CheckedSolveOptions<unknown, unknown>;
+  /** The options of its pool. Without `worker`, the workers are on the hosts with this name. */
+  readonly crew: { readonly worker?: CheckedWorker; readonly name?: string };
 }
 
 /** Makes the sink for a consumer and the options of its stream. */
@@ -20,6 +25,8 @@ export type MakeSink = (
 
 /** One run of a stream: its source and its sink, with a journal between them and the pool. */
 export interface KeptRun {
+  /** Called before the source is opened. */
+  join(dispatcher: Dispatcher, feed: FeedId): void;
   readonly open: OpenSource<unknown>;
   sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink;
 }

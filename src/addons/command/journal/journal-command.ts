@@ -72,11 +72,12 @@ async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => 
 }
 
 async function summary(file: string): Promise<string[]> {
-  const { startedAt, lastAt, runs, done, failed, ranMs, busyMs } = await readJournal(file).summary();
+  const { job, startedAt, lastAt, runs, done, failed, ranMs, busyMs } = await readJournal(file).summary();
   const time = (at: number): string => new Date(at).toLocaleString('sv');
   const lines = [
     `${number(done)} done, ${number(failed)} failed, in ${count(runs, { one: 'run', many: 'runs' })}`,
     `began ${time(startedAt)}${lastAt === undefined ? '' : `, last outcome ${time(lastAt)}`}`,
+    `job: ${job}`,
   ];
   if (ranMs) {
     const { p50, p90, p99, max } = ranMs;
@@ -90,7 +91,7 @@ async function summary(file: string): Promise<string[]> {
     if (status !== 'failed') continue;
     const error = describeThrown(originalError(history.at(-1)?.error));
     lines.push(`  ${jsonLine(task)}: ${error} (${count(attempts, { one: 'attempt', many: 'attempts' })})`);
-    if (lines.length === 5 + MOST_NAMED) break;
+    if (lines.length === 6 + MOST_NAMED) break;
   }
   if (failed > MOST_NAMED) lines.push(`  and ${number(failed - MOST_NAMED)} more: see --failed`);
   return lines;

@@ -33,9 +33,10 @@ const FLAGS = {
   rate: flag(rateOf, 'N/UNIT', 'begin at most so many attempts: 100/s, 20/m'),
   key: flag(asText, 'FIELD', 'tasks with the same value in FIELD run one after the other'),
   priority: flag(asText, 'FIELD', 'tasks with a higher number in FIELD run first'),
-  journal: flag(asText, 'FILE', 'keep all outcomes in FILE, so that a killed run can go on'),
+  journal: flag(asText, 'FILE', 'keep outcomes in FILE for --resume (--force: of another job)'),
   resume: toggle('continue the journal (--retry-failed: also redo failures)'),
   'retry-failed': toggle(),
+  force: toggle(),
   id: flag(asText, 'FIELD', 'names a task in the journal (--repeated-ids error or skip)'),
   'repeated-ids': flag(oneOf('error', 'skip')),
   progress: flag(
@@ -142,8 +143,10 @@ function hostsOf(given: Given<typeof FLAGS> & ConnectionFlags, servers: string, 
 
 function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
   const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'repeated-ids': repeatedIds } = given;
-  if (file !== undefined) return { file, resume: resume || retryFailed, retryFailed, repeatedIds };
-  const useless = (['resume', 'retry-failed', 'id', 'repeated-ids'] as const).find(
+  const job = given.id === undefined ? undefined : `--id ${given.id}`;
+  if (file !== undefined)
+    return { file, resume: resume || retryFailed, retryFailed, repeatedIds, job, force: given.force };
+  const useless = (['resume', 'retry-failed', 'force', 'id', 'repeated-ids'] as const).find(
     (option) => given[option] !== undefined,
   );
   if (useless) throw new UsageError(`--${useless} needs --journal FILE`);

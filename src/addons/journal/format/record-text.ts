@@ -26,22 +26,27 @@ export const HEADER_START = '{"rearguard":"journal"';
 /** How the tasks of a journal are known. */
 export type Identity = 'number' | 'id';
 
+/** What the outcomes of a journal were made by. */
+export interface Job {
+  /** The worker in words, and all names by which it is known again. */
+  readonly worker: string;
+  readonly aliases: readonly string[];
+  /** The option `solver` of the stream, and the option `job` of the journal. */
+  readonly solver?: string | undefined;
+  readonly text: string;
+}
+
 export interface Header {
   readonly version: number;
-  readonly name: string;
+  /** A later run that has changed it says so in its record `started`. */
+  readonly job: Job;
   readonly tasks: Identity;
-  /** The option `solver` of the stream. */
-  readonly solver?: string | undefined;
   /** When the journal was begun, in ms since the epoch. */
   readonly at: number;
 }
 
-export const headerText = ({ version, name, tasks, solver, at }: Header): string => {
-  const named = solver === undefined ? '' : `,"solver":${JSON.stringify(solver)}`;
-  return finish(
-    `${HEADER_START},"version":${version},"name":${JSON.stringify(name)},"tasks":"${tasks}"${named},"at":${at}`,
-  );
-};
+export const headerText = ({ version, job, tasks, at }: Header): string =>
+  finish(`${HEADER_START},"version":${version},"job":${JSON.stringify(job)},"tasks":"${tasks}","at":${at}`);
 
 /** The beginning of a record that says which task it is about. */
 export const numberText = (number: number): string => `{"n":${number}`;
@@ -79,7 +84,8 @@ function wholeFailureText(task: unknown, last: FailedAttempt, history: readonly 
   return `,"error":${error}${attemptText(last.workerId, at, last.ranMs, last.attempt)}${logs ?? ''},"task":${toText(task)},"failure":${toText(encodeFailure(undefined, last, history))}`;
 }
 
-export const startedText = (at: number, cut: number): string => finish(`{"started":${at},"cut":${cut}`);
+export const startedText = (at: number, cut: number, job?: Job): string =>
+  finish(`{"started":${at},"cut":${cut}${job ? `,"job":${JSON.stringify(job)}` : ''}`);
 
 /** Numbers, and pairs of the first and the last number of a row. */
 export type Rows = readonly (number | readonly [number, number])[];

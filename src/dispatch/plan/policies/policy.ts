@@ -21,6 +21,8 @@ export interface Policy {
   readonly assigner?: Assigner;
   /** Returns how many tasks a worker may get now, from the `head` of a feed on. An assigner asks without these. */
   allowance?(worker: WorkerView, feed?: FeedView, head?: Task): number;
+  /** Returns how many tasks of a window may go now, from its first on. */
+  cutWindow?(worker: WorkerView, tasks: readonly Task[]): number;
   /** Whether a task that is taken now must wait for something of its own. `parked` follows; `retries-due` ends the wait. */
   parks?(task: Task): boolean;
   parked?(task: Task): void;
@@ -44,6 +46,7 @@ export interface PlanFacts {
   readonly now: number;
   readonly paused: boolean;
   readonly concurrency: number;
+  readonly policies: readonly Policy[];
   readonly totals: { readonly queued: number };
   readonly feeds: { get(id: FeedId): FeedView | undefined };
   readonly workers: ReadonlyMap<WorkerId, WorkerView>;

@@ -1,0 +1,93 @@
+/*
+ * A process that is killed cannot say by whom. A task that kills it is told from `kill -9` by an experiment, over several
+ * runs: the start of the task is moved, and the end of the process must move with it.
+ *
+ *   1. A run dies. It has noted nothing, so it cost nothing.
+ *   2. The next run notes how many of its first tasks are under way. It dies with some of them.
+ *   3. The next run does that many one at a time. It dies with one of them: the suspect.
+ *   4. Each further run is a trial. It waits twice as long as the last one lived, and then runs the suspect alone.
+ *
+ * Kills from outside soon hit a wait, however long the task is. Only kills that wait for the task look like its own.
+ */
+
+/** A trial notes this often that the process is alive, in ms. */
+export const BEAT_MS = 5;
+const SHORTEST_WAIT_MS = 1_000;
+/**
+ * A suspect is guilty once its trials are this unlikely to have been ended from outside. Each false alarm asks for more
+ * proof, so that the chances of any number of suspects add up to little.
+ */
+const DOUBT = 1e-4;
+/** After a false alarm, up to so many runs are left alone, so that a job that is killed often keeps its speed. */
+const MOST_CALM = 8;
+
+/** A task that ran alone when its process ended. */
+export interface Suspect {
+  readonly name: string;
+  /** How often that has happened. */
+  readonly ends: number;
+  /** How long the task ran in its last trial, and how long that trial lasted with its wait, in ms. 0 before the first. */
+  readonly ranMs: number;
+  readonly lifeMs: number;
+  /** The chance that kills from outside would have fitted all its trials as well. */
+  readonly chance: number;
+}
+
+/** What a run notes for the next one. */
+export interface Evidence {
+  /** The tasks that kill the process, and how often each did. They are kept for runs that retry failed tasks. */
+  readonly guilty: Readonly<Record<string, number>>;
+  /** Number of suspects that were dropped. */
+  readonly alarms: number;
+  /** Number of runs that are not watched. */
+  readonly calm: number;
+  /** Number of watched tasks that are under way, and number of tasks that are still to be run with care. */
+  readonly open: number;
+  readonly careful: number;
+  /** When the first watched task was handed out, in ms since the epoch. */
+  readonly beganAt?: number | undefined;
+  readonly suspect?: Suspect | undefined;
+  /** The name of the task that runs alone. */
+  readonly alone?: string | undefined;
+  /** When the wait of a trial began, and when the last task was handed out, in ms of the clock of the beats. */
+  readonly trialAt?: number | undefined;
+  readonly leasedAt?: number | undefined;
+}
+
+export const NO_EVIDENCE: Evidence = { guilty: {}, alarms: 0, calm: 0, open: 0, careful: 0 };
+
+/** Returns what a run begins with, from what the last one had noted and from its last beat. */
+export function afterCrash(last: Evidence, beatAt: number): Evidence {
+  const { alone, trialAt, leasedAt = 0, guilty, alarms, calm, open, careful, beganAt } = last;
+  if (calm > 0) return { ...NO_EVIDENCE, guilty, alarms, calm: calm - 1 };
+  // No task was running.
+  if (trialAt !== undefined && alone === undefined) return falseAlarm(last);
+  const next = { guilty, alarms, calm, open, careful: Math.max(open, careful), beganAt };
+  const { suspect } = last;
+  if (alone === undefined) return { ...next, suspect };
+  if (alone !== suspect?.name) {
+    const fresh = { name: alone, ends: 1, ranMs: 0, lifeMs: 0, chance: 1 };
+    return { ...next, alarms: alarms + (suspect ? 1 : 0), suspect: fresh };
+  }
+  const ends = suspect.ends + 1;
+  // Without beats, nobody knows when the process ended.
+  if (trialAt === undefined || !(beatAt > trialAt)) return { ...next, suspect: { ...suspect, ends } };
+  const ranMs = Math.max(0, beatAt - leasedAt);
+  const lifeMs = leasedAt + ranMs - trialAt;
+  // The share of this life in which a kill would have been as close to the running time of the last trial.
+  const fit = Math.min(1, (2 * Math.abs(ranMs - suspect.ranMs) + BEAT_MS) / lifeMs);
+  const chance = suspect.chance * fit;
+  if (chance <= DOUBT / (1 + alarms) ** 2) return { ...next, guilty: { ...guilty, [alone]: ends } };
+  return { ...next, suspect: { name: alone, ends, ranMs, lifeMs, chance } };
+}
+
+/** The suspect has not killed the process: something else has. */
+export const falseAlarm = ({ guilty, alarms }: Evidence): Evidence => ({
+  ...NO_EVIDENCE,
+  guilty,
+  alarms: alarms + 1,
+  calm: Math.min(alarms + 1, MOST_CALM),
+});
+
+/** Returns how long the next trial waits, in ms. */
+export const waitOf = ({ lifeMs }: Suspect): number => Math.max(SHORTEST_WAIT_MS, 2 * lifeMs);

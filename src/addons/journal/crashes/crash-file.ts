@@ -1,0 +1,80 @@
+import { closeSync, fstatSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
+import { afterCrash, BEAT_MS, type Evidence, NO_EVIDENCE } from './crash-evidence.js';
+
+/** The first line of the file is the time of the last beat, and has this length. The second is the evidence. */
+const BEAT_LENGTH = 16;
+
+/** Runs in a thread of its own, because a task may block the main thread. */
+const BEATS = `import { openSync, writeSync } from 'node:fs';
+import { workerData } from 'node:worker_threads';
+const file = openSync(workerData, 'r+');
+setInterval(() => writeSync(file, String(process.hrtime.bigint() / 1000000n).padStart(${BEAT_LENGTH}), 0), ${BEAT_MS});`;
+
+/** The clock of the beats, in ms. */
+export const beatTime = (): number => Number(process.hrtime.bigint() / 1_000_000n);
+
+/**
+ * The file that lies beside a journal during a run. A run that finds it knows that the last one has died. It is written
+ * in place and never synced, and its errors are ignored: without it, a job only takes more runs.
+ */
+export class CrashFile {
+  readonly path: string;
+  /** What the last run has left; undefined if it ended well. */
+  readonly found: Evidence | undefined;
+  private readonly journal: number;
+  private file: number | undefined;
+  private beats: Worker | undefined;
+
+  /** `journal` tells this journal from an earlier one at the same path. */
+  constructor(real: string, journal: number) {
+    this.path = `${real}.running`;
+    this.journal = journal;
+    try {
+      const text = readFileSync(this.path, 'utf8');
+      this.found = NO_EVIDENCE;
+      const [beat, line = ''] = text.split('\n');
+      const last = JSON.parse(line) as Evidence & { readonly journal: number };
+      this.found = last.journal === journal ? afterCrash(last, Number(beat)) : undefined;
+    } catch {}
+    try {
+      // A new file, which a run that has lost its lock cannot write to.
+      rmSync(this.path, { force: true });
+      this.file = openSync(this.path, 'wx', 0o600);
+      writeSync(this.file, `${'0'.padStart(BEAT_LENGTH)}\n`);
+    } catch {}
+    this.write(this.found ?? NO_EVIDENCE);
+  }
+
+  write(evidence: Evidence): void {
+    if (this.file === undefined) return;
+    try {
+      writeSync(this.file, `${JSON.stringify({ ...evidence, journal: this.journal })}\n`, BEAT_LENGTH + 1);
+    } catch {}
+  }
+
+  startBeats(): void {
+    try {
+      const code = new URL(`data:text/javascript,${encodeURIComponent(BEATS)}`);
+      this.beats = new Worker(code, { workerData: this.path, execArgv: [], env: {} }).on('error', () => undefined);
+      this.beats.unref();
+    } catch {}
+  }
+
+  stopBeats(): void {
+    void this.beats?.terminate();
+    this.beats = undefined;
+  }
+
+  remove(): void {
+    this.stopBeats();
+    const { file } = this;
+    if (file === undefined) return;
+    this.file = undefined;
+    try {
+      const isOurs = fstatSync(file).nlink > 0;
+      closeSync(file);
+      if (isOurs) rmSync(this.path);
+    } catch {}
+  }
+}

@@ -1,0 +1,182 @@
+import { warn } from '#platform';
+import type { FeedId, LeaseId, Task } from '../../../base/contract/task.js';
+import { LONGEST_MS } from '../../../platform/option-rules.js';
+import type { Dispatcher, FeedView, PlanControl, Policy, WorkerView } from '../../../pool/extension.js';
+import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';
+import { beatTime, type CrashFile } from './crash-file.js';
+
+/** Tasks are watched if they are handed out in this time, in ms, or before any is over. */
+const WATCH_MS = 1_000;
+/** Each crash makes the number of tasks at a time smaller by this factor. One at a time is too slow for a large crew. */
+const NARROWING = 16;
+
+/** What the watch needs of the run that it belongs to. */
+export interface WatchRun {
+  readonly dispatcher: Dispatcher;
+  readonly feed: FeedId;
+  /** Number of failed tasks that this run solves again. They may come before those that were under way. */
+  readonly retried: number;
+  /** Returns a name by which the next run knows the task. */
+  nameOf(task: Task): string;
+  problem(message: string): Error;
+}
+
+interface Batch {
+  readonly worker: WorkerView;
+  readonly first: LeaseId;
+  readonly tasks: readonly Task[];
+  /** When it was handed out, in ms of the pool's clock. */
+  readonly at: number;
+}
+
+/**
+ * The policy of a run after a crash: see `crash-evidence.ts`. It notes tasks before they are sent, holds others back,
+ * and fails a task that is guilty. It leaves the pool when the first tasks are over.
+ */
+export class CrashWatch implements Policy {
+  private readonly run: WatchRun;
+  private readonly file: CrashFile;
+  private evidence: Evidence;
+  /** Number of tasks that were under way at the crash. */
+  private readonly openAtCrash: number;
+  /** A task that runs this long has outlived the last run. It holds back no others, which it may be waiting for. */
+  private readonly patienceMs: number;
+  private batches: Batch[] = [];
+  private guilty: Task | undefined;
+  private hasBegun = false;
+  /** Number of watched batches that are over. */
+  private settled = 0;
+  private isChanged = false;
+  private now = 0;
+  private slots = 0;
+  private waitUntil = Number.NEGATIVE_INFINITY;
+  private watchUntil: number | undefined;
+
+  constructor(run: WatchRun, file: CrashFile, evidence: Evidence) {
+    this.run = run;
+    this.file = file;
+    const isCareful = evidence.careful > 0 || Object.keys(evidence.guilty).length > 0;
+    this.evidence = { ...evidence, careful: isCareful ? evidence.careful + run.retried : 0 };
+    this.openAtCrash = evidence.open;
+    this.patienceMs = Math.min(LONGEST_MS, WATCH_MS + 2 * Math.max(0, Date.now() - (evidence.beganAt ?? 0)));
+  }
+
+  review(plan: PlanControl): void {
+    const { now, workers, concurrency } = plan.state;
+    this.now = now;
+    this.slots = workers.size * concurrency;
+    const task = this.guilty;
+    this.guilty = undefined;
+    if (!task) return;
+    const name = this.run.nameOf(task);
+    const { guilty, careful } = this.evidence;
+    const error = this.run.problem(
+      `${name} kills the whole process: that ended ${guilty[name]} times while this task ran alone, however late the task began. To run it again, use retryFailed (--retry-failed)`,
+    );
+    if (!plan.fail(task, error)) return;
+    this.settled++;
+    this.note({ careful: careful - 1 });
+    // The failure is stored before the next task begins.
+    this.waitUntil = now + BEAT_MS;
+  }
+
+  allowance(_worker: WorkerView, _feed?: FeedView, head?: Task): number {
+    if (head?.feed !== this.run.feed) return Number.POSITIVE_INFINITY;
+    const { suspect, guilty, careful, trialAt } = this.evidence;
+    if (suspect && trialAt === undefined) this.beginTrial(suspect.name, waitOf(suspect));
+    if (this.now < this.waitUntil) return 0;
+    if (careful <= 0) return Number.POSITIVE_INFINITY;
+    if (this.batches.length >= this.width) return 0;
+    if (!Object.hasOwn(guilty, this.run.nameOf(head))) return 1;
+    this.guilty = head;
+    return 0;
+  }
+
+  cutWindow(worker: WorkerView, tasks: readonly Task[]): number {
+    const own = tasks.findIndex(({ feed }) => feed === this.run.feed);
+    const allowed = this.allowance(worker, undefined, tasks[own]);
+    return own > 0 && allowed <= 1 ? own : allowed;
+  }
+
+  leased(worker: WorkerView, first: LeaseId, tasks: readonly Task[]): void {
+    const task = tasks.find(({ feed }) => feed === this.run.feed);
+    if (!task) return;
+    const isCareful = this.evidence.careful > 0;
+    if (!isCareful) this.watchUntil ??= this.now + WATCH_MS;
+    if (this.isOver) return;
+    if (!this.hasBegun) this.note({ beganAt: Date.now() });
+    this.hasBegun = true;
+    this.batches.push({ worker, first, tasks, at: this.now });
+    const isAlone = isCareful && this.batches.length === 1;
+    this.note({ alone: isAlone ? this.run.nameOf(task) : undefined, leasedAt: beatTime() });
+  }
+
+  finish({ state }: PlanControl): number | undefined {
+    const { dispatcher } = this.run;
+    const feed = state.feeds.get(this.run.feed);
+    if (!feed) return undefined;
+    if (this.isChanged) {
+      const open = this.batches.reduce((sum, { tasks }) => sum + tasks.length, 0);
+      this.file.write(this.hasBegun ? { ...this.evidence, open } : this.evidence);
+      this.isChanged = false;
+    }
+    const { length } = this.batches;
+    this.batches = this.batches.filter((batch) => this.keeps(batch, feed, state.workers.has(batch.worker.id)));
+    if (this.evidence.careful <= 0 && this.evidence.suspect) this.acquit();
+    // A task counts as running until its outcome is stored, which comes after this plan. A huge result can kill too.
+    if (this.batches.length < length) dispatcher.apply({ type: 'woken' });
+    if (this.isOver && length === 0) this.leave();
+    if (feed.queue.size === 0) return undefined;
+    if (this.guilty) return this.now + BEAT_MS;
+    if (this.now < this.waitUntil) return this.waitUntil;
+    const [oldest] = this.batches;
+    return oldest && this.evidence.careful > 0 ? oldest.at + this.patienceMs : undefined;
+  }
+
+  leave(): void {
+    this.run.dispatcher.record({ type: 'policy-removed', policy: this });
+  }
+
+  /** Number of tasks that may run at a time, while they are run with care. */
+  private get width(): number {
+    if (this.evidence.suspect) return 1;
+    const most = this.settled < this.openAtCrash + this.run.retried ? this.openAtCrash : this.slots;
+    return Math.max(1, Math.ceil(Math.min(most, this.slots) / NARROWING));
+  }
+
+  private get isOver(): boolean {
+    return this.settled > 0 && this.now >= (this.watchUntil ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Returns whether a batch is still watched, and counts it if not. */
+  private keeps({ worker, first, tasks, at }: Batch, feed: FeedView, hasWorker: boolean): boolean {
+    const { careful, alone, suspect } = this.evidence;
+    const isOpen = hasWorker && tasks.some((_, i) => worker.openLeases[first + i - worker.firstOpenLease]);
+    if (isOpen && (careful <= 0 || this.now < at + this.patienceMs)) return true;
+    this.note({ alone: undefined });
+    if (feed.waitingRetry.has(tasks[0] as Task)) return false;
+    this.settled++;
+    this.note({ careful: Math.max(0, careful - 1) });
+    if (suspect && alone === suspect.name) this.acquit();
+    return false;
+  }
+
+  private acquit(): void {
+    this.evidence = falseAlarm(this.evidence);
+    this.file.stopBeats();
+  }
+
+  private beginTrial(name: string, waitMs: number): void {
+    this.waitUntil = this.now + waitMs;
+    this.file.startBeats();
+    this.note({ trialAt: beatTime() });
+    warn(
+      `${name} ran alone when the process ended. To see whether it was the cause, it runs again after a pause of ${Math.round(waitMs / 1000)} s. To skip this, delete ${this.file.path} before a run`,
+    );
+  }
+
+  private note(change: Partial<Evidence>): void {
+    this.evidence = { ...this.evidence, ...change };
+    this.isChanged = true;
+  }
+}
