@@ -52,7 +52,7 @@ describe('rearguard run', () => {
 
   it('prints what JSON would drop in the closest form', async () => {
     const { code, stdout } = await runCommand(['run', returnsTask], ndjson({ wants: 'collections' }));
-    expect({ code, stdout }).toEqual({ code: 0, stdout: ndjson([[['a', '1']], ['b']]) });
+    expect({ code, stdout }).toEqual({ code: 0, stdout: ndjson([[['a', 1]], ['b']]) });
   });
 
   it('counts a task as failed if its result has no form in JSON', async () => {

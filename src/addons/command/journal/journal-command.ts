@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
@@ -7,7 +8,7 @@ import { type JournalContent, readJournal } from '../../journal/read-journal.js'
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
 import { helpOf, parseCommandLine, toggle } from '../flags.js';
-import { jsonLine, plainLine } from '../run/json-line.js';
+import { jsonLine, plainLine, taskLine } from '../run/json-line.js';
 
 const FLAGS = {
   results: toggle('print all results, one a line'),
@@ -19,6 +20,8 @@ const FLAGS = {
 export const JOURNAL_HELP: string = `rearguard journal FILE  tells what a journal of rearguard run holds
 
 ${helpOf(FLAGS, 13)}`;
+
+type Line = string | Uint8Array;
 
 const MOST_NAMED = 10;
 const CHUNK = 64 * 1024;
@@ -46,12 +49,16 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
 }
 
 /** Writes lines, as fast as they are read. */
-async function print(lines: Iterable<string> | AsyncIterable<string>): Promise<void> {
+async function print(lines: Iterable<Line> | AsyncIterable<Line>): Promise<void> {
   await pipeline(
     async function* () {
       let text = '';
       for await (const line of lines) {
-        text += `${line}\n`;
+        if (typeof line === 'string') text += `${line}\n`;
+        else {
+          yield Buffer.concat([Buffer.from(text), line]);
+          text = '\n';
+        }
         if (text.length < CHUNK) continue;
         yield text;
         text = '';
@@ -63,12 +70,23 @@ async function print(lines: Iterable<string> | AsyncIterable<string>): Promise<v
   );
 }
 
-async function* results(journal: JournalContent, textOf: (result: unknown) => string): AsyncGenerator<string> {
-  for await (const record of journal) for (const result of record.results) yield textOf(result);
+async function* results(journal: JournalContent, textOf: (result: unknown) => Line): AsyncGenerator<Line> {
+  for await (const { task, results } of journal) for (const result of results) yield* lineOf(result, task, textOf);
 }
 
-async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => string): AsyncGenerator<string> {
-  for await (const { status, task } of journal) if (status === 'failed') yield textOf(task);
+async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => Line): AsyncGenerator<Line> {
+  for await (const { status, task } of journal) if (status === 'failed') yield* lineOf(task, task, textOf);
+}
+
+/** A value that has no form in JSON is named, and does not hide those after it. */
+function lineOf(value: unknown, task: unknown, textOf: (value: unknown) => Line): Line[] {
+  try {
+    return [textOf(value)];
+  } catch (error) {
+    process.stderr.write(`rearguard journal: ${taskLine(task).slice(0, 100)}: no JSON: ${(error as Error).message}\n`);
+    process.exitCode = 1;
+    return [];
+  }
 }
 
 async function summary(file: string): Promise<string[]> {
@@ -90,7 +108,7 @@ async function summary(file: string): Promise<string[]> {
   for await (const { status, task, history, attempts } of readJournal(file)) {
     if (status !== 'failed') continue;
     const error = describeThrown(originalError(history.at(-1)?.error));
-    lines.push(`  ${jsonLine(task)}: ${error} (${count(attempts, { one: 'attempt', many: 'attempts' })})`);
+    lines.push(`  ${taskLine(task)}: ${error} (${count(attempts, { one: 'attempt', many: 'attempts' })})`);
     if (lines.length === 6 + MOST_NAMED) break;
   }
   if (failed > MOST_NAMED) lines.push(`  and ${number(failed - MOST_NAMED)} more: see --failed`);

@@ -1,11 +1,11 @@
 import { Buffer } from 'node:buffer';
 import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
-import process from 'node:process';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { fileVersion } from '../../../platform/node/compiled-file.js';
 import { UsageError } from '../command-line.js';
+import { openStdin } from './own-stdio.js';
 
 /** Standard input, by its usual name. */
 export const STDIN = '-';
@@ -39,7 +39,7 @@ export function checkWorkerFile(worker: URL): void {
 }
 
 export function openInput(file: string): Readable {
-  if (file === STDIN) return process.stdin;
+  if (file === STDIN) return openStdin();
   // A file stream reads in the thread pool, and a read that waits there for a pipe would keep the process from ending.
   if (statSync(file).isFIFO()) return new Socket({ fd: openSync(file, 'r'), writable: false });
   return createReadStream(file, { highWaterMark: CHUNK });

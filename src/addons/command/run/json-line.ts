@@ -1,31 +1,87 @@
+import { Buffer } from 'node:buffer';
+import { types } from 'node:util';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';
 
+/** Deeper values take the slow way, because a circle has no end. */
+const PLAIN_DEPTH = 32;
+
 /**
- * A value as one line of JSON. What JSON does not know and would drop is written in the closest form: a map as its
- * entries, a set as its values, a bigint as its digits, an error with its message.
+ * A value as one line of JSON. What `JSON.stringify` would drop or garble is written in the closest form:
+ * - a bigint as a number with all its digits; `NaN` and the infinities as strings
+ * - bytes (`Buffer`, `Uint8Array`, `ArrayBuffer`, `DataView`) as a string in Base64; other typed arrays as arrays
+ * - a map as its entries, a set as its values, an error with its name and message, a regular expression as its text
  *
- * @throws TypeError: the value contains itself.
+ * @throws TypeError: the value contains itself, or something like a `Blob`.
+ * @throws RangeError: it is nested too deeply.
  */
-export function jsonLine(value: unknown): string {
+export const jsonLine = (value: unknown): string =>
+  (isPlain(value, PLAIN_DEPTH) ? JSON.stringify(value) : textOf(value, new Set())) ?? 'null';
+
+/** Text and bytes as they are, and any other value as one line of JSON. */
+export const plainLine = (value: unknown): string | Uint8Array =>
+  typeof value === 'string' ? value : (bytesOf(value) ?? jsonLine(value));
+
+/** Like `jsonLine`, for a task that has to be named in any case. A child task can be any value. */
+export function taskLine(task: unknown): string {
   try {
-    const text = JSON.stringify(value);
-    // A map, a set and an error look like this. All other values pass without a look at each of their parts.
-    if (text !== undefined && !text.includes('{}')) return text;
-  } catch {
-    // A bigint, or a circle: the second try tells.
+    return jsonLine(task);
+  } catch (error) {
+    return JSON.stringify(`a task that is no JSON: ${(error as Error).message}`);
   }
-  return JSON.stringify(value, asPlainValue) ?? 'null';
 }
 
-/** Text as it is, and any other value as one line of JSON. */
-export const plainLine = (value: unknown): string => (typeof value === 'string' ? value : jsonLine(value));
+/** Whether `JSON.stringify` keeps the meaning of a value. */
+function isPlain(value: unknown, depth: number): boolean {
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value !== 'object' || value === null) return typeof value !== 'bigint';
+  if (depth === 0) return false;
+  if (Array.isArray(value)) return value.every((each) => isPlain(each, depth - 1));
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const name in value) if (!isPlain((value as Record<string, unknown>)[name], depth - 1)) return false;
+  return true;
+}
 
-function asPlainValue(_name: string, value: unknown): unknown {
-  if (value instanceof Map) return [...value.entries()];
-  if (value instanceof Set) return [...value.values()];
+/** `around` has the objects that contain this value. */
+function textOf(value: unknown, around: Set<unknown>): string | undefined {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`;
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  if (around.has(value)) throw new TypeError('it contains itself');
+  const form = closestForm(value);
+  if (typeof form !== 'object') return textOf(form, around);
+  around.add(value);
+  const parts: string[] = [];
+  if (Array.isArray(form)) for (const each of form) parts.push(textOf(each, around) ?? 'null');
+  else {
+    for (const [name, each] of Object.entries(form as object)) {
+      const text = textOf(each, around);
+      if (text !== undefined) parts.push(`${JSON.stringify(name)}:${text}`);
+    }
+  }
+  around.delete(value);
+  return Array.isArray(form) ? `[${parts.join()}]` : `{${parts.join()}}`;
+}
+
+/** Returns a primitive, an array or a plain object. */
+function closestForm(value: object): unknown {
+  const kind = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (value instanceof Error) return plainError(value);
-  return typeof value === 'bigint' ? String(value) : value;
+  if (kind === 'Object' || kind === 'Array') return value;
+  if (value instanceof Date) return value.toJSON() ?? String(value);
+  if (value instanceof RegExp) return String(value);
+  if (types.isBoxedPrimitive(value)) return value.valueOf();
+  const bytes = bytesOf(value);
+  if (bytes) return bytes.toString('base64');
+  if (Symbol.iterator in value) return [...(value as Iterable<unknown>)];
+  throw new TypeError(`it contains a ${kind}`);
+}
+
+/** A `Buffer` that a worker returns arrives as a `Uint8Array`. */
+function bytesOf(value: unknown): Buffer | undefined {
+  if (types.isAnyArrayBuffer(value)) return Buffer.from(value);
+  if (!(value instanceof Uint8Array || value instanceof DataView)) return undefined;
+  return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
 
 /** An error as a plain object. For a task that its solver has failed, it is what the solver threw. */

@@ -33,9 +33,10 @@ const FLAGS = {
   rate: flag(rateOf, 'N/UNIT', 'begin at most so many attempts: 100/s, 20/m'),
   key: flag(asText, 'FIELD', 'tasks with the same value in FIELD run one after the other'),
   priority: flag(asText, 'FIELD', 'tasks with a higher number in FIELD run first'),
-  journal: flag(asText, 'FILE', 'keep outcomes in FILE for --resume (--force: of another job)'),
-  resume: toggle('continue the journal (--retry-failed: also redo failures)'),
+  journal: flag(asText, 'FILE', 'lets a killed run go on (--output FILE: each result once)'),
+  resume: toggle('go on (--retry-failed: redo failures; --force: another job)'),
   'retry-failed': toggle(),
+  output: flag(asText),
   force: toggle(),
   id: flag(asText, 'FIELD', 'names a task in the journal (--repeated-ids error or skip)'),
   'repeated-ids': flag(oneOf('error', 'skip')),
@@ -81,6 +82,8 @@ export interface RunArguments {
   /** The field that names a task in the journal. */
   readonly id: string | undefined;
   readonly journal: ({ readonly file: string; readonly resume: boolean } & FileJournalOptions) | undefined;
+  /** The file that holds each result once, instead of standard output. Only with a journal. */
+  readonly output: string | undefined;
   readonly dead: string | undefined;
   readonly progress: 'auto' | 'always' | 'never';
   readonly report: string | undefined;
@@ -111,6 +114,7 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
     priority: given.priority,
     id: given.id,
     journal: journalOf(given),
+    output: given.output,
     dead: given.dead,
     progress: given.progress ?? 'auto',
     report: given.report,
@@ -146,7 +150,7 @@ function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
   const job = given.id === undefined ? undefined : `--id ${given.id}`;
   if (file !== undefined)
     return { file, resume: resume || retryFailed, retryFailed, repeatedIds, job, force: given.force };
-  const useless = (['resume', 'retry-failed', 'force', 'id', 'repeated-ids'] as const).find(
+  const useless = (['resume', 'retry-failed', 'force', 'id', 'repeated-ids', 'output'] as const).find(
     (option) => given[option] !== undefined,
   );
   if (useless) throw new UsageError(`--${useless} needs --journal FILE`);

@@ -2,15 +2,17 @@ import process from 'node:process';
 import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
 import { UsageError } from '../command-line.js';
 import { printFailure } from '../print-failure.js';
+import { withOwnStdio } from './own-stdio.js';
 import { RUN_HELP, readRunArguments } from './run-arguments.js';
 
 /** `rearguard run`: solves tasks, and sets the exit code of the process. */
 export async function runCommand(args: readonly string[]): Promise<void> {
   try {
     const given = readRunArguments(args);
+    if (!given) return void process.stdout.write(`${RUN_HELP}\n`);
+    const own = await withOwnStdio(given, args);
     // Loaded only now, so that help and mistyped options are answered at once.
-    if (given) await (await import('./run-tasks.js')).runTasks(given);
-    else process.stdout.write(`${RUN_HELP}\n`);
+    if (own) await (await import('./run-tasks.js')).runTasks(own);
   } catch (thrown) {
     // What the reader of the tasks throws arrives as the cause of a SourceError.
     const error = thrown instanceof RearguardError && thrown.cause instanceof UsageError ? thrown.cause : thrown;

@@ -1,6 +1,7 @@
 import process from 'node:process';
 import type { WorkerPool } from '../../../pool/extension.js';
 import { type Progress, showProgress } from '../../monitor/terminal/show-progress.js';
+import type { OutputFile } from './output-files.js';
 import { TextOutput, type WriteText, writerOf } from './text-output.js';
 
 /**
@@ -14,10 +15,11 @@ export class RunScreen {
   readonly showsProgress: boolean;
   private progress: Progress | undefined;
 
-  constructor(when: 'auto' | 'always' | 'never') {
+  /** @param file - where the results go, if that is a file */
+  constructor(when: 'auto' | 'always' | 'never', file?: OutputFile) {
     const { stdout, stderr } = process;
     this.showsProgress = when === 'always' || (when === 'auto' && stderr.isTTY);
-    this.results = new TextOutput(stdout, this.writer(stdout));
+    this.results = new TextOutput(stdout, file ? writerOf(stdout, file) : this.writer(stdout));
     this.messages = new TextOutput(stderr, this.writer(stderr));
   }
 
@@ -37,7 +39,7 @@ export class RunScreen {
     const write = writerOf(stream);
     return (text, written) => {
       if (!this.progress || !stream.isTTY) return write(text, written);
-      this.progress.log(text.slice(0, -1));
+      this.progress.log(String(text).replace(/\n$/, ''));
       // Comes after the text.
       write('', written);
     };

@@ -1,4 +1,3 @@
-import { statSync } from 'node:fs';
 import process from 'node:process';
 import { filter, firstValueFrom, lastValueFrom, take } from 'rxjs';
 import type { SolveOptions, WorkerPoolOptions } from '../../../base/contract/pool-options.js';
@@ -13,6 +12,7 @@ import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
 import { jsonLine, plainLine } from './json-line.js';
 import type { RunArguments } from './run-arguments.js';
+import { checkDistinct, hasContent, openResults, removeNotes } from './run-files.js';
 import { RunScreen } from './run-screen.js';
 import { taskIdentity } from './task-identity.js';
 import { fieldOf, TaskReader } from './task-reader.js';
@@ -29,14 +29,17 @@ export async function runTasks(given: RunArguments): Promise<void> {
   const { files, outcomes, worker, options } = given;
   if (worker instanceof URL) checkWorkerFile(worker);
   checkInputs(files);
-  const screen = new RunScreen(given.progress);
+  checkDistinct(given);
+  const journaled = journalOptions(given);
+  const file = openResults(given, (message) => screen.messages.line(`rearguard run: ${message}`));
+  const screen: RunScreen = new RunScreen(given.progress, file);
   const failures = new Failures(screen, given);
   const closed = new AbortController();
   process.stdout.on('error', (error) => closed.abort(error));
   // Without stderr there is nobody to tell.
   process.stderr.on('error', () => undefined);
 
-  const textOf = (task: unknown, result: unknown): string => {
+  const textOf = (task: unknown, result: unknown): string | Uint8Array => {
     if (outcomes) return jsonLine({ task, result });
     return given.lines ? plainLine(result) : jsonLine(result);
   };
@@ -44,17 +47,19 @@ export async function runTasks(given: RunArguments): Promise<void> {
   const pool$ = await poolOf(worker, screen, {
     ...options,
     ...fieldOptions(given),
-    ...journalOptions(given),
-    scheduler: () => new TaskReader(files, given, { broken: (line) => failures.line(line), room }),
+    ...journaled,
+    scheduler: () =>
+      new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
     // What is left of a resumed run is not known before its end.
     total: (screen.showsProgress || given.board) && !given.journal?.resume ? countLines(files) : undefined,
     // What workers print must not come between the results.
     logs: 'capture',
     signal: closed.signal,
-    deadLetters: { next: (letter) => failures.task(letter) },
+    // As for a result, only a journal waits until a failure is printed.
+    deadLetters: { next: (letter) => (given.journal ? failures.task(letter) : void failures.task(letter)) },
     // For a journal, a result counts as processed once the operating system has it: only then is it not printed again.
     processResult(result, task) {
-      let text: string;
+      let text: string | Uint8Array;
       try {
         text = textOf(task, result);
       } catch (error) {
@@ -72,7 +77,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
   await showBoard(pool$, given, screen);
   await writeAbout(pool$, given);
   screen.watch(pool$);
-  failures.begin();
   const interrupted$ = pool$.status$.pipe(
     // A signal has set the exit code before.
     filter(({ closing }) => closing && process.exitCode !== undefined),
@@ -83,12 +87,16 @@ export async function runTasks(given: RunArguments): Promise<void> {
   });
   try {
     await lastValueFrom(pool$, { defaultValue: undefined }).finally(() => hint.unsubscribe());
+    file?.finish?.();
+    failures.finish();
+    removeNotes(given);
     if (failures.count > 0 || (await hasOldFailures(given, screen))) process.exitCode ??= 1;
   } catch (error) {
     onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
   } finally {
     screen.end();
     failures.close();
+    file?.close();
   }
 }
 
@@ -124,15 +132,17 @@ async function writeAbout(pool: WorkerPool<unknown>, { report, trace }: RunArgum
 
 const fieldOptions = ({ key, priority }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'key' | 'priority'> => ({
   ...(key !== undefined && { key: (task) => keyOf(fieldOf(task, key)) }),
-  ...(priority !== undefined && { priority: (task) => fieldOf(task, priority) as number }),
+  ...(priority !== undefined && { priority: (task) => Number(fieldOf(task, priority)) }),
 });
 
-function journalOptions({ journal, id }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
+function journalOptions({ journal, id, output }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
   if (!journal) return {};
   const { file, resume, ...options } = journal;
-  if (!resume && (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0) {
+  if (!resume && hasContent(file)) {
     throw new UsageError(`${file} has the outcomes of an earlier run: add --resume to go on with it, or remove it`);
   }
+  // The file of the results is checked against all that the journal has.
+  if (output !== undefined) Object.assign(options, { replay: 'results' });
   return { journal: fileJournal(file, options), id: taskIdentity(id) };
 }
 
@@ -147,7 +157,8 @@ async function hasOldFailures({ journal }: RunArguments, screen: RunScreen): Pro
 }
 
 /** Objects and arrays are the same key if they hold the same. */
-const keyOf = (value: unknown): unknown => (typeof value === 'object' ? JSON.stringify(value) : value);
+const keyOf = (value: unknown): unknown =>
+  typeof value === 'object' || typeof value === 'bigint' ? jsonLine(value) : value;
 
 /** Handles the end by a signal, or because nobody reads the results. Throws all other errors. */
 function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failures: Failures): void {

@@ -1,4 +1,5 @@
 import { NameSet, SEEN } from '../../journal/known-tasks.js';
+import { jsonLine } from './json-line.js';
 import { fieldOf } from './task-reader.js';
 
 /**
@@ -21,4 +22,4 @@ export function taskIdentity(field: string | undefined): (task: unknown) => stri
   };
 }
 
-const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : jsonLine(value));

@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import { UsageError } from '../command-line.js';
 import { openInput, STDIN } from './input-files.js';
 import { type Line, readLines, UndecodableLine } from './line-reader.js';
+import { parseJson } from './parse-json.js';
 
 /** A line of the input that is no task. */
 export interface BrokenLine {
@@ -21,6 +22,8 @@ export interface TaskFormat {
 
 /** What the reader tells and asks while it reads. */
 export interface ReaderEvents {
+  /** Called once, when the first input or its end has come. */
+  begun(): void;
   broken(line: BrokenLine): void;
   /** Returns a promise if the reader has to wait, because what reads the results is slower. */
   room(): Promise<void> | undefined;
@@ -45,6 +48,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
   private next_ = 0;
   private lineNumber = 0;
   private hasTask = false;
+  private hasBegun = false;
 
   constructor(files: readonly string[], format: TaskFormat, events: ReaderEvents) {
     this.files = files;
@@ -67,7 +71,10 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
         const task = this.parse(line);
         if (task) return { done: false, value: task.value };
       }
-      if (!(await this.readBlock())) return { done: true, value: undefined };
+      const hasMore = await this.readBlock();
+      if (!this.hasBegun) this.events.begun();
+      this.hasBegun = true;
+      if (!hasMore) return { done: true, value: undefined };
     }
   }
 
@@ -88,7 +95,9 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
       const error = thrown as Error;
       const file = this.files[this.fileIndex] as string;
       const at = `${file === STDIN ? 'stdin' : file}:${this.lineNumber}`;
-      if (!this.hasTask) throw new UsageError(`${at}: ${error.message}${this.hint(error)}`);
+      // A task beyond a limit has the right format.
+      if (!this.hasTask && !(error instanceof RangeError))
+        throw new UsageError(`${at}: ${error.message}${this.hint(error)}`);
       this.events.broken({ at, input: line instanceof UndecodableLine ? line.text : line, error });
       return undefined;
     }
@@ -119,11 +128,11 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
 }
 
 function parseTask(line: string, { key, priority, id }: TaskFormat): unknown {
-  const task: unknown = JSON.parse(line);
+  const task: unknown = parseJson(line);
   for (const field of [key, id]) {
     if (field !== undefined && fieldOf(task, field) === undefined) throw new Error(`the task has no field ${field}`);
   }
-  if (priority !== undefined && !Number.isFinite(fieldOf(task, priority))) {
+  if (priority !== undefined && !['number', 'bigint'].includes(typeof fieldOf(task, priority))) {
     throw new Error(`the task has no number in its field ${priority}`);
   }
   return task;

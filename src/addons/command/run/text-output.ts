@@ -1,10 +1,12 @@
-import { fstatSync, writeFileSync } from 'node:fs';
+import { Buffer } from 'node:buffer';
+import { fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
+import { AppendedFile, type OutputFile } from './output-files.js';
 
 const CHUNK = 64 * 1024;
 
 /** Passes text on. Calls `written` once the operating system has it, or with the error. */
-export type WriteText = (text: string, written: (error?: Error | null) => void) => void;
+export type WriteText = (text: string | Buffer, written: (error?: Error | null) => void) => void;
 
 /** Writes lines to a stream, many at a time, and tells when the reader of the stream is slower. */
 export class TextOutput {
@@ -12,7 +14,10 @@ export class TextOutput {
   failure: Error | undefined;
   private readonly stream: Writable;
   private readonly write: WriteText;
+  /** What waits to be written: `bytes`, then `text`. */
+  private bytes: Uint8Array[] = [];
   private text = '';
+  private length = 0;
   private written: Promise<void> = Promise.resolve();
   private settle: (error?: Error | null) => void = () => undefined;
   private drained: Promise<void> | undefined;
@@ -24,8 +29,14 @@ export class TextOutput {
   }
 
   /** Returns a promise that resolves once the operating system has the line. It may be left alone. */
-  line(text: string): Promise<void> {
-    if (this.text === '') {
+  line(text: string | Uint8Array): Promise<void> {
+    return this.piece(typeof text === 'string' ? `${text}\n` : Buffer.concat([text, Buffer.from('\n')]));
+  }
+
+  /** Like `line`, for any bytes. They are written as they are, and together. */
+  piece(piece: string | Uint8Array): Promise<void> {
+    if (piece.length === 0) return Promise.resolve();
+    if (this.length === 0) {
       queueMicrotask(() => this.flush());
       this.written = new Promise((resolve, reject) => {
         this.settle = (error) => {
@@ -36,9 +47,14 @@ export class TextOutput {
       });
       this.written.catch(() => undefined);
     }
-    this.text += `${text}\n`;
+    this.length += piece.length;
+    if (typeof piece === 'string') this.text += piece;
+    else {
+      this.bytes.push(Buffer.from(this.text), piece);
+      this.text = '';
+    }
     const { written } = this;
-    if (this.text.length >= CHUNK) this.flush();
+    if (this.length >= CHUNK) this.flush();
     return written;
   }
 
@@ -57,27 +73,31 @@ export class TextOutput {
   }
 
   private flush(): void {
-    const { text, settle } = this;
+    const { bytes, text, length, settle } = this;
+    if (length === 0) return;
+    this.bytes = [];
     this.text = '';
-    if (text !== '') this.write(text, settle);
+    this.length = 0;
+    this.write(bytes.length > 0 ? Buffer.concat([...bytes, Buffer.from(text)]) : text, settle);
   }
 }
 
-/** Writes to a stream as a whole, also to one like `process.stdout` that is a file. */
-export function writerOf(stream: Writable & { readonly fd?: number }): WriteText {
+/** Writes to a stream as a whole, also to one like `process.stdout` that is a file. With `file`, the stream only gets the errors. */
+export function writerOf(stream: Writable & { readonly fd?: number }, file?: OutputFile): WriteText {
   const { fd } = stream;
-  if (fd === undefined || !fstatSync(fd).isFile()) {
-    return (text, written) => void stream.write(text, written);
-  }
   // On a disk that is nearly full, the stream writes a part of the text and reports no error.
+  const target = file ?? (fd !== undefined && fstatSync(fd).isFile() ? new AppendedFile(fd, undefined) : undefined);
+  if (!target) return (text, written) => void stream.write(text, written);
+  let failure: Error | undefined;
   return (text, written) => {
+    // What comes after a gap would be out of order.
+    if (failure) return written(failure);
     try {
-      writeFileSync(fd, text);
+      target.write(text);
     } catch (error) {
-      written(error as Error);
-      stream.emit('error', error);
-      return;
+      failure = error as Error;
     }
-    written();
+    written(failure);
+    if (failure) stream.emit('error', failure);
   };
 }

@@ -19,6 +19,6 @@ test('the same line again solves only what is left', async () => {
   expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
   const results = readFileSync(join(home, 'results.ndjson'), 'utf8');
   expect(results.split('\n')).toHaveLength(3);
-  expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('1 task failed in earlier runs') });
+  expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
   expect(readFileSync(join(home, 'results.ndjson'), 'utf8')).toBe(results);
 });

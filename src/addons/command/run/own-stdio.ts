@@ -1,0 +1,148 @@
+// Threads share the file descriptors of their process, and Node cannot move one (it has no `dup2`). So a run with
+// threads goes on in a second process. There, descriptor 0 is empty and 1 is standard error. Tasks and results have other
+// numbers, which no program inherits and no logger knows.
+import { createReadStream, existsSync, fstatSync, writeFileSync } from 'node:fs';
+import process from 'node:process';
+import type { Readable, Writable } from 'node:stream';
+import { setImmediate } from 'node:timers';
+import { UsageError } from '../command-line.js';
+import type { RunArguments } from './run-arguments.js';
+
+/** Tells the second process the descriptors of its input, its output and its lifeline. */
+const VARIABLE = 'REARGUARD_RUN_FDS';
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** An argument that names a descriptor, as `<(sort tasks)` does. */
+const DESCRIPTOR = /^(--[\w-]+=)?(\/dev\/std(?:in|out)|\/(?:dev|proc\/self)\/fd\/(\d+))$/;
+
+const builtin = process.getBuiltinModule;
+let inputFd = 0;
+let stdin: Readable | undefined;
+
+/** The descriptor of the command's standard input. */
+export const stdinFd = (): number => inputFd;
+
+export function openStdin(): Readable {
+  stdin ??= inputFd === 0 ? process.stdin : readerOf(inputFd);
+  return stdin;
+}
+
+/**
+ * Keeps standard input and output away from worker threads, and from the programs that they start.
+ *
+ * @param args - the arguments after `run`
+ * @returns the run that this process has to do. If a second process does it: undefined, once that has ended. This one
+ * then ends in the same way.
+ * @throws UsageError: threads are asked for in Bun.
+ */
+export async function withOwnStdio(given: RunArguments, args: readonly string[]): Promise<RunArguments | undefined> {
+  const { worker, options } = given;
+  if (!(worker instanceof URL) || options.isolation === 'process' || process.versions.deno) return given;
+  // Bun cannot give its standard input to a process under another number.
+  if (process.versions.bun) {
+    if (options.isolation === undefined) return { ...given, options: { ...options, isolation: 'process' } };
+    throw new UsageError('--isolation must be process in Bun, where threads could read the tasks away: got "thread"');
+  }
+  const fds = process.env[VARIABLE];
+  if (fds === undefined) return void (await runInChild(args));
+  // A task may start this command again.
+  delete process.env[VARIABLE];
+  const [input, output, lifeline] = fds.split(',').map(Number) as [number, number, number];
+  inputFd = input;
+  // On one terminal the two are the same, and Node's own stream follows the size of the window.
+  if (!process.stderr.isTTY || fstatSync(output).rdev !== fstatSync(2).rdev) {
+    const value = Object.defineProperty(writerOf(output), 'fd', { value: output, writable: true });
+    Object.defineProperty(process, 'stdout', { get: () => value });
+  }
+  followParent(readerOf(lifeline));
+  return given;
+}
+
+async function runInChild(args: readonly string[]): Promise<void> {
+  const stdio: (number | 'ignore' | 'pipe' | undefined)[] = ['ignore', 2, 2];
+  for (const arg of args) {
+    const [, , path = '', fd] = DESCRIPTOR.exec(arg) ?? [];
+    if (Number(fd) > 2 && existsSync(path)) stdio[Number(fd)] = Number(fd);
+  }
+  // The lowest numbers: Node hides only those below 16 from the programs that it starts.
+  const [input, output, lifeline] = ([0, 1, 'pipe'] as const).map((source) => {
+    let fd = 3;
+    while (stdio[fd] !== undefined) fd++;
+    stdio[fd] = source;
+    return fd;
+  }) as [number, number, number];
+  const moved = args.map((arg) => {
+    const [, option = '', path, fd] = DESCRIPTOR.exec(arg) ?? [];
+    if (path === '/dev/stdin' || fd === '0') return `${option}/dev/fd/${input}`;
+    return path === '/dev/stdout' || fd === '1' ? `${option}/dev/fd/${output}` : arg;
+  });
+  // The debugger's port is for the process that has the workers.
+  if (`${process.execArgv} ${process.env.NODE_OPTIONS}`.includes('--inspect')) builtin('node:inspector').close?.();
+  const child = builtin('node:child_process').spawn(
+    process.execPath,
+    [...process.execArgv, process.argv[1] as string, 'run', ...moved],
+    {
+      stdio: Array.from(stdio, (source) => source ?? 'ignore'),
+      env: { ...process.env, [VARIABLE]: `${input},${output},${lifeline}` },
+    },
+  );
+  const line = child.stdio?.[lifeline] as Writable | undefined;
+  line?.on('error', () => undefined);
+  const tell = (signal: NodeJS.Signals): void => void line?.write(String(SIGNALS.indexOf(signal as 'SIGINT')));
+  for (const signal of SIGNALS) process.on(signal, tell);
+  const [code, signal] = (await builtin('node:events').once(child, 'exit')) as [number | null, NodeJS.Signals | null];
+  for (const each of SIGNALS) process.off(each, tell);
+  line?.destroy();
+  process.exitCode = code ?? 1;
+  if (signal) process.kill(process.pid, signal);
+}
+
+/** Gives this process each signal of its parent once, and kills it when the parent is killed. */
+function followParent(lifeline: Readable & { unref?(): void }): void {
+  const onTold = SIGNALS.map((signal) => {
+    /** Signals that came here and that the parent has not told of yet. One to the group, such as Ctrl-C, reaches both. */
+    let ahead = 0;
+    const count = (): void => {
+      ahead++;
+      if (process.listenerCount(signal) > 1) return;
+      // Nobody handles it, so it has its usual effect.
+      process.off(signal, count).kill(process.pid, signal);
+    };
+    process.prependListener(signal, count);
+    return () => {
+      if (ahead === 0) process.emit(signal, signal);
+      ahead--;
+    };
+  });
+  // Node handles signals after the other events of the same turn.
+  lifeline.on('data', (told) => setImmediate(() => [...String(told)].map((index) => onTold[Number(index)]?.())));
+  lifeline.on('error', () => undefined).on('close', () => process.kill(process.pid, 'SIGKILL'));
+  lifeline.unref?.();
+}
+
+function isPipe(fd: number): boolean {
+  const stats = fstatSync(fd);
+  return stats.isFIFO() || stats.isSocket();
+}
+
+function readerOf(fd: number): Readable {
+  if (isPipe(fd)) return new (builtin('node:net').Socket)({ fd, readable: true, writable: false });
+  const { isatty, ReadStream } = builtin('node:tty');
+  return isatty(fd) ? new ReadStream(fd) : createReadStream('', { fd, autoClose: false });
+}
+
+function writerOf(fd: number): Writable {
+  if (isPipe(fd)) return new (builtin('node:net').Socket)({ fd, readable: false, writable: true });
+  const { isatty, WriteStream } = builtin('node:tty');
+  if (isatty(fd)) return new WriteStream(fd);
+  // At once, as Node does it: an error must not come after the end of the run.
+  return new (builtin('node:stream').Writable)({
+    write(bytes: Uint8Array, _, written) {
+      try {
+        writeFileSync(fd, bytes);
+      } catch (error) {
+        return written(error as Error);
+      }
+      written();
+    },
+  });
+}
