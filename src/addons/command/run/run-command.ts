@@ -1,7 +1,6 @@
 import process from 'node:process';
 import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
 import { UsageError } from '../command-line.js';
-import { printFailure } from '../print-failure.js';
 import { withOwnStdio } from './own-stdio.js';
 import { RUN_HELP, readRunArguments } from './run-arguments.js';
 
@@ -16,6 +15,8 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   } catch (thrown) {
     // What the reader of the tasks throws arrives as the cause of a SourceError.
     const error = thrown instanceof RearguardError && thrown.cause instanceof UsageError ? thrown.cause : thrown;
+    // It would load the whole pool, also in a process that only waits for the run.
+    const { printFailure } = await import('../print-failure.js');
     const code = printFailure('rearguard run', error);
     process.exitCode = error instanceof SpawnError ? 2 : code;
   }
