@@ -3,10 +3,10 @@ import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.
 import { decodeError } from '../../base/wire/decode-error.js';
 import { nextTurn } from '../next-turn.js';
 import type { closestName as nearestInNode } from '../node/closest-name.js';
-import type { drainOn as drainOnInNode } from '../node/drain-on-signal.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
+import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
 import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';

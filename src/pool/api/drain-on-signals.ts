@@ -2,7 +2,7 @@ import { distinctUntilChanged, first, map, type Observable } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { fairClock } from '../../platform/clocks.js';
-import type { Drainable, DrainOn } from '../../platform/node/drain-on-signal.js';
+import type { Drainable, DrainOn } from '../../platform/node/signals/drain-on-signal.js';
 import { checkAll, milliseconds, need, or, type Rules } from '../../platform/option-rules.js';
 import type { Signals } from '../../platform/platform-types.js';
 import { type EarlyEnd, withCause } from '../../quorum/early-end.js';

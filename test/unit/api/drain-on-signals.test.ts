@@ -2,7 +2,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { BehaviorSubject, NEVER, take, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
-import { drainOn } from '../../../src/platform/node/drain-on-signal.js';
+import { drainOn } from '../../../src/platform/node/signals/drain-on-signal.js';
 import type { Signals } from '../../../src/platform/platform-types.js';
 import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
 import { openPool } from '../../../src/pool/api/open-pool.js';

@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import process from 'node:process';
-import type { Signals } from '../platform-types.js';
+import type { Signals } from '../../platform-types.js';
 
 const UNSTOPPABLE: readonly string[] = ['SIGKILL', 'SIGSTOP'];
 // SIGBREAK exists only on Windows. Code for all systems may listen to it without checking the platform.

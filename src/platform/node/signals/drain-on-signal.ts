@@ -1,5 +1,5 @@
 import { asyncScheduler, type Observable, type SchedulerLike, type Subscription } from 'rxjs';
-import type { Signals } from '../platform-types.js';
+import type { Signals } from '../../platform-types.js';
 
 /** Time in which a repeated signal is ignored. One Ctrl-C may arrive twice: from the terminal, and from `npm`, which forwards it. */
 const ECHO_MS = 100;
