@@ -9,6 +9,7 @@ import { taskError } from './task-errors.js';
 /** The user's options that are needed to decode an answer. They may throw. */
 export interface AnswerRules {
   retryAfter(task: Task, thrown: unknown): number | undefined;
+  isInDoubt(task: Task): boolean;
   marks(parent: Task, values: readonly unknown[]): readonly KeyAndPriority[] | undefined;
   /** Returns the error of a task whose outcome its sink cannot take. Absent until a sink has `check`. */
   refusal?(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): Error | undefined;
@@ -44,7 +45,14 @@ export function decodeAnswer(
     const restMs = restMsOf(values[position] as EncodedError);
     const retryAfterMs = restMs === undefined ? ask(position, () => rules.retryAfter(task, cause)) : undefined;
     const isExcused = (values[position] as EncodedError)[0]?.isExcused;
-    return { position, error: taskError(task, cause), retryAfterMs, restMs, isExcused };
+    return {
+      position,
+      error: taskError(task, cause),
+      retryAfterMs,
+      restMs,
+      isExcused,
+      isInDoubt: rules.isInDoubt(task),
+    };
   };
   const children = ([position, childValues]: readonly [number, readonly unknown[]]): Children => {
     const parent = taskAt(position);

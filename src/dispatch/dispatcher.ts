@@ -66,6 +66,7 @@ export class Dispatcher {
   private readonly rules: AnswerRules = {
     retryAfter: (task, thrown) =>
       this.sender.hasRefused(task) ? undefined : this.feeds.get(task.feed)?.retryAfter(task, thrown),
+    isInDoubt: ({ feed }) => this.config.watch?.doubter !== undefined && this.feeds.get(feed)?.keepsFailures === true,
     marks: (parent, values) => {
       const ports = this.feeds.get(parent.feed);
       if (ports?.payload) throw new OptionError('payload', ports.payload, NO_CHILDREN);
@@ -400,6 +401,12 @@ export class Dispatcher {
       case 'delay':
       case 'retry':
         return this.retries.wait(command.task, command.afterMs);
+      case 'doubt': {
+        const { task, last } = command;
+        const end = (reason?: Error): void => this.apply({ type: 'doubt-ended', task, reason });
+        const doubt = this.config.watch?.doubter?.doubt;
+        return doubt ? doubt(last.error, end) : end();
+      }
       case 'postponed':
         return;
       case 'forget-retry':

@@ -18,6 +18,8 @@ export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over' | 'drop' | '
    * none. May throw: the feed then fails.
    */
   retryAfter(task: Task, thrown: unknown): number | undefined;
+  /** See `FeedRequest.keepsFailures`. */
+  readonly keepsFailures?: boolean | undefined;
   /** The option `payload`. May throw: the task then fails. */
   readonly payload?: ((value: unknown) => unknown) | undefined;
   /** See `Stage.sizeOf`. */

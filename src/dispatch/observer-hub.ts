@@ -31,6 +31,11 @@ export class ObserverHub {
     return this.observers.some((each) => each.wantsTimes);
   }
 
+  /** The signals of this machine do not reach hosts. */
+  get doubter(): Observer | undefined {
+    return this.hostOf ? undefined : this.observers.find((each) => each.doubt);
+  }
+
   opened({ id, solver, maxUnsettled }: FeedConfig): void {
     if (solver !== undefined) this.solvers.set(id, solver);
     for (const each of this.observers) each.opened?.(id, maxUnsettled === 0);

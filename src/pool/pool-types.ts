@@ -63,6 +63,8 @@ export interface FeedRequest {
    * there is none. May throw.
    */
   retryAfter(task: Task, thrown: unknown): number | undefined;
+  /** A journal, `deadLetters` or `onOutcome` takes a failure as final, while a cancelled task may come again. */
+  readonly keepsFailures?: boolean | undefined;
   /** The option `onDropped`. May throw. */
   readonly dropped?: ((tasks: readonly unknown[]) => void) | undefined;
   readonly signal: AbortSignal | undefined;

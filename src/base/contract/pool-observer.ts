@@ -27,6 +27,11 @@ export interface Observer {
   started?(worker: WorkerId, tasks: readonly Task[], at: number): void;
   /** The tasks are done. `times` is the running time of each task in ms, or one number if only the mean is known. */
   done?(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number, host?: string): void;
+  /**
+   * Is asked before a task fails for good in a stream that keeps its failures. It must call `end`, at once or later: with
+   * a reason to cancel the task instead, or without one.
+   */
+  readonly doubt?: (error: Error, end: (reason?: Error) => void) => void;
   failed?(task: Task, last: FailedAttempt, at: number): void;
   /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `afterMs`. */
   retried?(task: Task, last: FailedAttempt, afterMs: number, at: number): void;

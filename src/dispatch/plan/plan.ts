@@ -102,6 +102,7 @@ const URGENCY: Record<Command['type'], number> = {
   retry: 1,
   postponed: 1,
   delay: 1,
+  doubt: 1,
   'forget-retry': 1,
   'close-source': 2,
   pull: 2,

@@ -1,4 +1,4 @@
-import { distinctUntilChanged, first, map, type Observable } from 'rxjs';
+import { distinctUntilChanged, first, map } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { fairClock } from '../../platform/clocks.js';
@@ -38,6 +38,11 @@ type Waiting = 'cancel' | 'finish';
  * tasks are finished and their results delivered. If this takes longer than `within` milliseconds, the pool is
  * terminated, and workers that do not stop are ended after `stopTimeout`. On a second signal, everything ends at once,
  * without `teardown`. The same signal within 100 ms is taken for an echo and ignored.
+ *
+ * **Failures** Ctrl-C and service managers also signal the programs that solvers have started. So in a stream with a
+ * `journal`, `deadLetters` or `onOutcome`, a task that fails after the signal is cancelled instead, and the next run
+ * executes it. Because the signal may arrive after the error, failures of such streams are reported 10 ms late, or 1 s
+ * if the error names `SIGINT`, `SIGTERM`, `SIGHUP` or their exit codes.
  *
  * **Errors** After a drain, a stream with incomplete results errors with `PoolClosedError`, which has the counts of its
  * tasks and lists the cancelled ones in `givenUp`. `run` rejects with the same error for a cancelled task, and
@@ -101,13 +106,15 @@ const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: 
 
 /** Adapts a pool to what the signal handler needs. Errors that end its streams and calls do not count as unhandled. */
 function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): Drainable {
-  const { isOn$, close, giveUp, terminate } = 'shared' in pool ? missionControls(pool.shared) : poolControls(pool);
+  const { isOn$, observe, close, giveUp, terminate } =
+    'shared' in pool ? missionControls(pool.shared) : poolControls(pool);
   const expectUnhandledUntilStopped = (error: object): void => {
     const release = expectUncaught(error);
     isOn$.pipe(first((isOn) => !isOn)).subscribe({ complete: release });
   };
   return {
     isOn$,
+    observe,
     drain(signal) {
       const { why, cause } = withCause({ why: `${signal} ended the pool` });
       expectUnhandledUntilStopped(cause);
@@ -121,8 +128,7 @@ function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): 
   };
 }
 
-interface Controls {
-  readonly isOn$: Observable<boolean>;
+interface Controls extends Required<Pick<Drainable, 'isOn$' | 'observe'>> {
   close(early: EarlyEnd): void;
   giveUp(early: EarlyEnd): void;
   terminate(reason: unknown, atOnce: boolean): void;
@@ -132,6 +138,7 @@ const noop = (): void => undefined;
 
 const missionControls = (shared: SharedMissionRun): Controls => ({
   isOn$: shared.isOn$,
+  observe: (observer) => shared.state.observe(observer),
   close: (early) => shared.drain(early),
   giveUp: (early) => shared.giveUp(early),
   terminate: (reason, atOnce) => shared.terminate(reason, noop, atOnce),
@@ -143,6 +150,7 @@ const poolControls = <T, R>({ core, status$ }: Pool<T, R>): Controls => ({
     map(({ phase }) => phase !== 'stopped' && phase !== 'failed'),
     distinctUntilChanged(),
   ),
+  observe: (observer) => core.observe(observer),
   close: (early) => core.close(noop, early),
   giveUp(early) {
     core.giveUp(early);

@@ -108,6 +108,7 @@ export function streamFrom<T, R>(
       progress: onProgress && ((value, task) => inContext(() => onProgress(value, task as T))),
       rerun: consumer.wanted === 'outcomes' || takesOneResult ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),
+      keepsFailures: (options.journal ?? options.deadLetters ?? options.onOutcome) !== undefined,
       dropped:
         onDropped &&
         ((tasks) =>

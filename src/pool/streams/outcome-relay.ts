@@ -43,6 +43,10 @@ export class OutcomeRelay implements FeedPorts {
     return this.request.solver;
   }
 
+  get keepsFailures(): boolean | undefined {
+    return this.request.keepsFailures;
+  }
+
   get payload(): FeedRequest['payload'] {
     return this.request.payload;
   }

@@ -30,7 +30,12 @@ export function checkAnswers(
     for (const command of commands) {
       if (command.type === 'deliver') delivered.push(...command.tasks.map(({ id }) => id));
       if (command.type === 'ended') done.push(command.task.id);
-      if (command.type === 'fail' || command.type === 'retry' || command.type === 'postponed')
+      if (
+        command.type === 'fail' ||
+        command.type === 'retry' ||
+        command.type === 'postponed' ||
+        command.type === 'doubt'
+      )
         tried.push(command.task.id);
     }
     const facts = () => ({ worker, leases, results, errors, delivered, tried });

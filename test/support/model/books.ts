@@ -23,6 +23,8 @@ export class Books {
   readonly over: boolean[];
   /** By feed: attempts of settled tasks, without the last attempt of each task that failed. */
   readonly repeats: number[];
+  /** Tasks whose last failure was in doubt. That attempt is not repeated, whatever their outcome. */
+  private doubted: readonly number[];
   /** When each attempt was handed out, if the rate is limited. */
   readonly handOuts: number[];
   /** The rests that solvers have asked for. */
@@ -34,6 +36,7 @@ export class Books {
     this.begun = from ? from.begun.slice() : [];
     this.latest = from ? from.latest.slice() : [];
     this.over = from ? from.over.slice() : [];
+    this.doubted = from?.doubted ?? [];
     this.repeats = from ? from.repeats.slice() : [];
     this.handOuts = from ? from.handOuts.slice() : [];
     this.rests = from ? from.rests : [];
@@ -76,6 +79,10 @@ export class Books {
         return this.settle(command.task, 'failed', command.feed);
       case 'cancel':
         for (const task of command.tasks) this.settle(task, 'cancelled', command.feed);
+        return;
+      case 'doubt':
+        this.doubted = [...this.doubted, command.task.id];
+        this.repeats[command.task.feed] = (this.repeats[command.task.feed] ?? 0) - 1;
         return;
       case 'postponed': {
         const { id, feed, key } = command.task;
@@ -171,7 +178,10 @@ export class Books {
     this.fates[task.id] = fate;
     // A duplicate has the attempts of its leader.
     if (this.begun[task.id])
-      this.repeats[feed] = (this.repeats[feed] ?? 0) + countedAttempts(task) - Number(fate === 'failed');
+      this.repeats[feed] =
+        (this.repeats[feed] ?? 0) +
+        countedAttempts(task) -
+        Number(fate === 'failed' && !this.doubted.includes(task.id));
     this.scripts[task.id] = task.value as TaskScript;
   }
 }

@@ -74,6 +74,7 @@ export function copyPlan(state: PlanState): PlanState {
       ...feed,
       queue,
       waitingRetry,
+      inDoubt: feed.inDoubt && new Set([...feed.inDoubt].filter((task) => feed.waitingRetry.has(task)).map(copyTask)),
       rests: feed.rests && copyRests(feed.rests, copyTask),
       movingTasks: feed.movingTasks && new Set([...feed.movingTasks].map(copyTask)),
       emittingTasks: giving,

@@ -124,7 +124,7 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     for (const task of waiting) key += keyOfTask(task);
     if (feed.isMultiResult)
       key += `g${when(feed.servedNewTaskLast, 'y')}${[...feed.emittingTasks].map(({ id }) => rank[id]).join()}`;
-    for (const task of feed.waitingRetry) key += `w${keyOfTask(task)}`;
+    for (const task of feed.waitingRetry) key += `${feed.inDoubt?.has(task) ? '?' : 'w'}${keyOfTask(task)}`;
     for (const { task, at } of feed.rests ? endsOf(feed.rests) : [])
       key += `z${(task.value as TaskScript).name}${ahead(at)}`;
   }

@@ -43,6 +43,8 @@ export interface FeedScript {
   readonly limit: 'none' | 'limited';
   /** Whether the next attempt follows at once or after a delay. */
   readonly retry: 'at once' | 'later';
+  /** If set, the last failure of a task is in doubt for any time, and then ends in this way. */
+  readonly doubt?: 'failed' | 'cancelled';
   /** Results are delivered in the order of their tasks. */
   readonly ordered: boolean;
   /** Undefined: each task has at most one result. */

@@ -294,7 +294,10 @@ export class World implements CrewModelEvents {
     this.timers = this.timers.filter((id) => id !== task);
     for (const feed of this.plan.feeds.values()) {
       for (const waiting of feed.waitingRetry) {
-        if (waiting.id === task) return this.dispatch({ type: 'retries-due', tasks: [waiting] });
+        if (waiting.id !== task) continue;
+        if (!feed.inDoubt?.has(waiting)) return this.dispatch({ type: 'retries-due', tasks: [waiting] });
+        const reason = this.feed(feed.id).script.doubt === 'cancelled' ? FAILED : undefined;
+        return this.dispatch({ type: 'doubt-ended', task: waiting, reason });
       }
     }
     must(false, 'a retry that is off is forgotten', () => task);
@@ -414,7 +417,9 @@ export class World implements CrewModelEvents {
     answers.forEach(({ failed, rests, script, lease }, position) => {
       const task = taskOf(this.plan.workers.get(worker), lease);
       const restMs = rests ? REST_MS : undefined;
-      if (failed && task) failures.push({ position, error: FAILED, retryAfterMs: this.retryAfter(task), restMs });
+      const isInDoubt = task && this.feed(task.feed).script.doubt !== undefined;
+      if (failed && task)
+        failures.push({ position, error: FAILED, retryAfterMs: this.retryAfter(task), restMs, isInDoubt });
       else if (!failed && script.children.length > 0)
         children.push([position, [...script.children], marksOf(script.children)]);
     });
@@ -536,6 +541,9 @@ export class World implements CrewModelEvents {
         );
         if (command.afterMs === 0) this.dispatch({ type: 'retries-due', tasks: [command.task] });
         else this.timers.push(command.task.id);
+        return;
+      case 'doubt':
+        this.timers.push(command.task.id);
         return;
       case 'forget-retry':
         if (this.feed(command.task.feed).script.retry === 'at once') return;

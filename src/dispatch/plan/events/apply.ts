@@ -3,6 +3,7 @@ import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import type { PlanState } from '../model/plan-state.js';
 import { recordConsumed } from '../model/result-bytes.js';
 import { newWorkerLedger } from '../model/worker-ledger.js';
+import { endDoubt } from './fail-attempt.js';
 import { onAnswer } from './on-answer.js';
 import { cancelFeed, cancelTasks } from './on-cancel.js';
 import { cancelNotStarted, cancelQueued } from './on-cancel-waiting.js';
@@ -72,6 +73,8 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
     case 'retries-due':
       for (const task of event.tasks) retryDue(state, task);
       return;
+    case 'doubt-ended':
+      return endDoubt(state, event, commands);
     case 'answered':
       return onAnswer(state, event, commands);
     case 'parts':

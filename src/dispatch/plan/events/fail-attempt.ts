@@ -1,13 +1,15 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Task } from '../../../base/contract/task.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
-import type { Command } from '../model/events-and-commands.js';
+import { changeFeed } from '../model/change-tracking.js';
+import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { settleKeys } from '../model/keys-of-abandoned-tasks.js';
 import type { OwnTask } from '../model/own-task.js';
 import type { Feed, PlanState } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
 import { countFailure } from '../model/worker-ledger.js';
 import { settleCharge } from '../rules/fairness.js';
+import { settleCancelled } from './on-cancel.js';
 
 /** Adds a failed attempt to the history of its task. The caller decides what happens to the task. */
 export function recordFailure(
@@ -34,12 +36,30 @@ export function failAttempt(
   failure: Omit<FailedAttempt, 'attempt'>,
   retryAfterMs: number | undefined,
   commands: Command[],
+  isInDoubt = false,
 ): void {
   const last = recordFailure(state, feed, task, failure);
-  if (retryAfterMs === undefined || cannotRerun(feed, task)) return failForGood(feed, task, last, commands);
-  feed.retried++;
+  if (retryAfterMs !== undefined && !cannotRerun(feed, task)) {
+    feed.retried++;
+    commands.push({ type: 'retry', task, afterMs: retryAfterMs });
+  } else if (isInDoubt) {
+    feed.inDoubt ??= new Set();
+    feed.inDoubt.add(task);
+    commands.push({ type: 'doubt', task, last });
+  } else return failForGood(feed, task, last, commands);
   feed.waitingRetry.add(task);
-  commands.push({ type: 'retry', task, afterMs: retryAfterMs });
+}
+
+/** Settles a task whose failure was in doubt, unless it was cancelled meanwhile. */
+export function endDoubt(
+  state: PlanState,
+  { task, reason }: PlanEvent & { type: 'doubt-ended' },
+  commands: Command[],
+): void {
+  const feed = changeFeed(state, task.feed);
+  if (!feed?.inDoubt?.delete(task) || !feed.waitingRetry.delete(task)) return;
+  if (reason) settleCancelled(feed, [task], reason, commands);
+  else failForGood(feed, task, task.history?.at(-1) as FailedAttempt, commands);
 }
 
 /** Fails a task that gets no further attempt. */

@@ -64,7 +64,7 @@ function settleOther(state: PlanState, event: Answered, task: Task, other: Other
     const failure = { error: other.error, workerId: event.worker, ranMs, host: event.host };
     if (other.restMs !== undefined) return postpone(state, feed, task, failure, other.restMs, commands);
     const mayRerun = other.isExcused && (task.maxAttempts ?? feed.maxAttempts) > 1 && !cannotRerun(feed, task);
-    if (!mayRerun) return failAttempt(state, feed, task, failure, other.retryAfterMs, commands);
+    if (!mayRerun) return failAttempt(state, feed, task, failure, other.retryAfterMs, commands, other.isInDoubt);
     settleCharge(state, feed, 1, ranMs);
     releaseResultCredit(feed, task);
     feed.queue.putBack([task]);

@@ -29,10 +29,12 @@ export function cancelQueued(state: PlanState, event: PlanEvent & { type: 'no-wo
 export function cancelWaiting(state: PlanState, reason: unknown, commands: Command[]): void {
   const { feeds } = state.changed;
   for (const feed of feeds) {
-    const retries = [...feed.waitingRetry];
+    const retries = [...feed.waitingRetry].filter((task) => !feed.inDoubt?.has(task));
     if (feed.queue.size + retries.length === 0) continue;
-    for (const task of retries) commands.push({ type: 'forget-retry', task });
-    feed.waitingRetry.clear();
+    for (const task of retries) {
+      feed.waitingRetry.delete(task);
+      commands.push({ type: 'forget-retry', task });
+    }
     settleCancelled(feed, [...feed.queue.clear(), ...retries], reason, commands);
   }
 }

@@ -84,6 +84,7 @@ function newFeed(config: FeedConfig, turn: number, queue: TaskQueue, lane: Lane 
     inFlight: 0,
     waitingRetry: new Set(),
     delayed: undefined,
+    inDoubt: undefined,
     rests: undefined,
     lane,
     lockedKeys: new Map(),

@@ -18,6 +18,8 @@ export interface FailedAnswer {
   readonly retryAfterMs: number | undefined;
   /** Set if the solver threw a `RetryAfterError`: its milliseconds. The retry rule was not asked then. */
   readonly restMs?: number | undefined;
+  /** A signal may have caused it. If there is no further attempt, `doubt-ended` gives the task its outcome. */
+  readonly isInDoubt?: boolean | undefined;
 }
 
 /** The tasks of a failed window whose retry rules allow it another run, with their delays in ms. */
@@ -109,6 +111,8 @@ export type PlanEvent =
   /** Tasks of the feed wait for their consumer, and others find no worker. */
   | { readonly type: 'holds-pool'; readonly feed: FeedId }
   | { readonly type: 'retries-due'; readonly tasks: readonly Task[] }
+  /** With a `reason`, the task is cancelled. Without one, it has failed. */
+  | { readonly type: 'doubt-ended'; readonly task: Task; readonly reason: Error | undefined }
   | {
       readonly type: 'worker-ready';
       readonly worker: WorkerId;
@@ -274,6 +278,8 @@ export type Command =
   /** Like `retry`, before the first attempt. */
   | { readonly type: 'delay'; readonly task: Task; readonly afterMs: number }
   | { readonly type: 'forget-retry'; readonly task: Task }
+  /** Find out whether a signal has caused the last failure of the task, then report `doubt-ended`. */
+  | { readonly type: 'doubt'; readonly task: Task; readonly last: FailedAttempt }
   /** Request `count` tasks from the source, then report `asked`. */
   | { readonly type: 'pull'; readonly feed: FeedId; readonly count: number }
   /** Report `woken` at this time, instead of any time set before; `undefined` cancels the timer. */

@@ -65,6 +65,8 @@ export interface Feed extends FeedConfig {
   readonly waitingRetry: Set<Task>;
   /** Those of them that wait for their delay, with their marks, or for a policy that has parked them. Users see them as queued. */
   delayed: Map<Task, Marks | undefined | 'parked'> | undefined;
+  /** Those of them that get no further attempt, and wait for `doubt-ended`. */
+  inDoubt: Set<Task> | undefined;
   /** Undefined until a task or a window has had to rest. */
   rests: Rests | undefined;
   /** Undefined if any worker may get its tasks. */

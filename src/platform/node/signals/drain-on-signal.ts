@@ -1,5 +1,7 @@
 import { asyncScheduler, type Observable, type SchedulerLike, type Subscription } from 'rxjs';
+import type { Observer } from '../../../base/contract/pool-observer.js';
 import type { Signals } from '../../platform-types.js';
+import { FailuresInDoubt } from './failures-in-doubt.js';
 
 /** Time in which a repeated signal is ignored. One Ctrl-C may arrive twice: from the terminal, and from `npm`, which forwards it. */
 const ECHO_MS = 100;
@@ -7,6 +9,7 @@ const ECHO_MS = 100;
 /** A pool that can be drained and terminated. */
 export interface Drainable {
   readonly isOn$: Observable<boolean>;
+  observe?(observer: Observer): () => void;
   drain(signal: string): void;
   /** @param atOnce - whether to end the workers without time for `teardown` */
   terminate(reason: DOMException, atOnce: boolean): void;
@@ -31,6 +34,7 @@ export function drainOn(
 ): () => void {
   if (!process) return () => undefined;
   let removeListeners: (() => void)[] = [];
+  let failures: FailuresInDoubt | undefined;
   let deadline: Subscription | undefined;
   let first: { readonly signal: string; readonly at: number } | undefined;
 
@@ -44,14 +48,18 @@ export function drainOn(
     process.exitCode(128 + (process.number(signal) ?? 0));
     deadline = clock.schedule(() => terminate(`the pool was not drained within ${within} ms of ${signal}`), within);
     pool.drain(signal);
+    failures?.end(signal);
   };
   const listen = (): void => {
     removeListeners = [...new Set(signals)].map((signal) => process.listen(signal, () => onSignal(signal)));
+    failures = new FailuresInDoubt();
+    if (pool.observe) removeListeners.push(pool.observe(failures));
   };
   const reset = (): void => {
     for (const stop of removeListeners.splice(0)) stop();
     deadline?.unsubscribe();
     first = undefined;
+    failures?.end();
   };
 
   const watch = pool.isOn$.subscribe((isOn) => (isOn ? listen() : reset()));
