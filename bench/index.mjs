@@ -2,6 +2,7 @@
 const BENCHES = {
   affinity: async () => (await import('./affinity/index.mjs')).affinity,
   charts: async () => (await import('./speed/charts/index.mjs')).charts,
+  commands: async () => (await import('./commands/index.mjs')).commands,
   differences: async () => (await import('./differences/index.mjs')).differences,
   faults: async () => (await import('./faults/index.mjs')).faults,
   features: async () => (await import('./features/index.mjs')).features,

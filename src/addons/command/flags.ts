@@ -10,6 +10,8 @@ export interface Flag<V> {
   readonly value: string;
   /** Undefined if it has no line of its own. A default in brackets at the end goes to the right edge. */
   readonly help: string | undefined;
+  /** Its name of one character. */
+  readonly short?: string;
 }
 
 /** A flag for each field of `G`. */
@@ -27,10 +29,10 @@ const LINE_LENGTH = 79;
 
 /** Returns the lines of the help for these flags. Their texts begin after `indent` characters. */
 export function helpOf(flags: Readonly<Record<string, Flag<unknown>>>, indent = 20): string {
-  const lines = Object.entries(flags).flatMap(([name, { value, help }]) => {
+  const lines = Object.entries(flags).flatMap(([name, { value, help, short }]) => {
     if (help === undefined) return [];
     const [text, fallback] = help.split(/ (?=\(default[: ])/);
-    const line = `  --${name} ${value}`.padEnd(indent) + text;
+    const line = `  ${short ? `-${short}, ` : ''}--${name} ${value}`.padEnd(indent) + text;
     return fallback ? line.padEnd(LINE_LENGTH - fallback.length) + fallback : line;
   });
   return lines.join('\n');
@@ -48,8 +50,8 @@ export function parseCommandLine<F extends Readonly<Record<string, Flag<unknown>
   allowPositionals: boolean,
 ): { readonly given: Given<F>; readonly others: readonly string[] } {
   const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {};
-  for (const [name, { read }] of Object.entries(flags))
-    options[name] = { type: read ? 'string' : 'boolean', ...(name === 'help' && { short: 'h' }) };
+  for (const [name, { read, short = name === 'help' ? 'h' : undefined }] of Object.entries(flags))
+    options[name] = { type: read ? 'string' : 'boolean', ...(short && { short }) };
   const config = { args: [...args], options, allowPositionals };
   for (const token of parseArgs({ ...config, allowPositionals: true, strict: false, tokens: true }).tokens) {
     if (token.kind !== 'option' || token.name in options) continue;

@@ -5,6 +5,7 @@ import { packageVersion } from './command-line.js';
 
 const HELP = `rearguard COMMAND
 
+  run -- PROGRAM ARG… runs a command for each line, like xargs
   run WORKER [FILE…]  solves tasks, one a line, from files or standard input
   journal FILE        tells what a journal of run holds
   host                lends the workers of this machine to a pool over NATS

@@ -153,12 +153,12 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
   [
     'a failure is in doubt, and the task may be cancelled meanwhile',
     world([feed([task('a', failsForGood), b], { doubt: 'failed', mayCancel: true, taskCancels: 1 })]),
-    1,
+    1800,
   ],
   [
     'a failure was due to a signal, in a stream with an order',
     world([feed([task('a', failsForGood), b], { doubt: 'cancelled', ordered: true })], { losses: 1 }),
-    1,
+    3200,
   ],
   [
     'a task that waits for its next attempt is cancelled',

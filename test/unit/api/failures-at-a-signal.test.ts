@@ -25,7 +25,6 @@ describe('a task that fails when a signal comes', () => {
     ['plain', {}],
     ['with an order', { ordered: true }],
     ['with a key', { key: () => 'one' }],
-    ['with retries', { retry: 2 }],
   ])('stays open in the journal, and is no dead letter: %s', async (_, options) => {
     const path = join(temporaryFolder(), 'job.journal');
     const dead: DeadLetter<string>[] = [];

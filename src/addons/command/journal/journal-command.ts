@@ -7,6 +7,8 @@ import { originalError } from '../../../base/errors/original-error.js';
 import { type JournalContent, readJournal } from '../../journal/read-journal.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
+import type { Output } from '../exec/launchers.js';
+import { isOutput } from '../exec/print-output.js';
 import { helpOf, parseCommandLine, toggle } from '../flags.js';
 import { jsonLine, plainLine, taskLine } from '../run/json-line.js';
 
@@ -49,15 +51,15 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
 }
 
 /** Writes lines, as fast as they are read. */
-async function print(lines: Iterable<Line> | AsyncIterable<Line>): Promise<void> {
+async function print(lines: Iterable<Line> | AsyncIterable<Line | Output>): Promise<void> {
   await pipeline(
     async function* () {
       let text = '';
       for await (const line of lines) {
         if (typeof line === 'string') text += `${line}\n`;
         else {
-          yield Buffer.concat([Buffer.from(text), line]);
-          text = '\n';
+          yield Buffer.concat([Buffer.from(text), isOutput(line) ? line.stdout : line]);
+          text = isOutput(line) ? '' : '\n';
         }
         if (text.length < CHUNK) continue;
         yield text;
@@ -70,8 +72,9 @@ async function print(lines: Iterable<Line> | AsyncIterable<Line>): Promise<void>
   );
 }
 
-async function* results(journal: JournalContent, textOf: (result: unknown) => Line): AsyncGenerator<Line> {
-  for await (const { task, results } of journal) for (const result of results) yield* lineOf(result, task, textOf);
+async function* results(journal: JournalContent, textOf: (result: unknown) => Line): AsyncGenerator<Line | Output> {
+  for await (const { task, results } of journal)
+    for (const result of results) yield* isOutput(result) ? [result] : lineOf(result, task, textOf);
 }
 
 async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => Line): AsyncGenerator<Line> {

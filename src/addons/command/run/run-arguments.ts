@@ -12,18 +12,26 @@ import {
   wholeNumber,
   windowOf,
 } from '../command-line.js';
+import { haltOf, type Program, programOf, splitAtCommand } from '../exec/exec-arguments.js';
 import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../host/connection-flags.js';
 import { WORKER_FLAGS } from '../host/worker-flags.js';
 
 const FLAGS = {
+  jobs: { ...flag(wholeNumber, 'N', 'commands or workers (--size) at once (default: processors)'), short: 'j' },
+  null: { ...toggle('lines for PROGRAM end with a NUL byte, as from find -print0'), short: '0' },
+  shell: toggle('PROGRAM ARG… is a script for sh; {} is quoted for you'),
+  halt: flag(haltOf, '[now]', 'start no command after a failure; now: also end the others'),
   lines: toggle('tasks and text results are plain lines instead of JSON'),
   outcomes: toggle('print each task with its result or error, not only results'),
-  ordered: toggle('print the results in the order of the tasks'),
-  dead: flag(asText, 'FILE', 'write the tasks that failed, and their errors, to FILE'),
-  solver: flag(asText, 'NAME', 'which solver, if WORKER calls exposeSolvers'),
-  window: flag(windowOf, 'N[,TIME]', 'a batch solver gets N tasks, or those that came in TIME'),
-  ...WORKER_FLAGS,
+  ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
+  dead: flag(asText, 'FILE', 'write the tasks that failed to FILE'),
+  solver: flag(asText, 'NAME', 'one of exposeSolvers (--window N[,TIME]: for a batch solver)'),
+  window: flag(windowOf),
+  size: { ...WORKER_FLAGS.size, help: undefined },
+  concurrency: { ...WORKER_FLAGS.concurrency, help: 'tasks for each worker (--recycle N, --isolation process)' },
+  isolation: { ...WORKER_FLAGS.isolation, help: undefined },
+  recycle: { ...WORKER_FLAGS.recycle, help: undefined },
   retry: flag(
     (text, name) => ({ attempts: wholeNumber(text, name) }),
     'N',
@@ -31,13 +39,13 @@ const FLAGS = {
   ),
   timeout: flag(duration, 'TIME', 'longest time of an attempt: 500ms, 10s, 5m'),
   rate: flag(rateOf, 'N/UNIT', 'begin at most so many attempts: 100/s, 20/m'),
-  key: flag(asText, 'FIELD', 'tasks with the same value in FIELD run one after the other'),
-  priority: flag(asText, 'FIELD', 'tasks with a higher number in FIELD run first'),
+  key: flag(asText, 'FIELD', 'one task at a time for each value (--priority FIELD)'),
+  priority: flag(asText),
   journal: flag(asText, 'FILE', 'lets a killed run go on (--output FILE: each result once)'),
   resume: toggle('go on (--retry-failed: redo failures; --force: another job)'),
   'retry-failed': toggle(),
-  output: flag(asText),
   force: toggle(),
+  output: flag(asText),
   id: flag(asText, 'FIELD', 'names a task in the journal (--repeated-ids error or skip)'),
   'repeated-ids': flag(oneOf('error', 'skip')),
   progress: flag(
@@ -54,7 +62,8 @@ const FLAGS = {
   help: toggle(),
 };
 
-export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
+export const RUN_HELP: string = `rearguard run [FILE…] -- PROGRAM ARG…  runs it for each line, which is {}
+rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
 rearguard run --nats URL --name NAME [--on LABEL] [FILE…]  the same, on hosts
 ${helpOf(FLAGS)}
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
@@ -70,8 +79,10 @@ export interface Hosts {
 
 /** What `rearguard run` has to do. */
 export interface RunArguments {
-  /** Who solves the tasks: a worker file on this machine, or hosts. */
-  readonly worker: URL | Hosts;
+  /** Who solves the tasks: a worker file on this machine, hosts, or a command for each line. */
+  readonly worker: URL | Hosts | Program;
+  /** For a command: the byte that ends a line. Nothing else in the line has a meaning. */
+  readonly separator: number | undefined;
   /** Files with tasks; `-` is standard input. */
   readonly files: readonly string[];
   /** Whether tasks are lines of text instead of JSON, and results that are text are printed as they are. */
@@ -98,22 +109,26 @@ export interface RunArguments {
  * @throws UsageError: an argument is missing, unknown or wrong.
  */
 export function readRunArguments(args: readonly string[]): RunArguments | undefined {
-  const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
+  const { own, words } = splitAtCommand(args);
+  const { given, others } = parseCommandLine(own, { ...FLAGS, ...CONNECTION_FLAGS }, true);
   if (given.help) return undefined;
-  const worker = given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]);
+  const program = programOf(words, given, others[0]);
+  const worker =
+    program ?? (given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]));
   const files = others.slice(worker instanceof URL ? 1 : 0);
   if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
     throw new UsageError('--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines');
   }
   return {
     worker,
+    separator: program && (given.null ? 0 : 0x0a),
     files: files.length > 0 ? files : ['-'],
-    lines: given.lines ?? false,
+    lines: given.lines ?? program !== undefined,
     outcomes: given.outcomes ?? false,
     key: given.key,
     priority: given.priority,
     id: given.id,
-    journal: journalOf(given),
+    journal: journalOf(given, program),
     output: given.output,
     dead: given.dead,
     progress: given.progress ?? 'auto',
@@ -139,15 +154,18 @@ function hostsOf(given: Given<typeof FLAGS> & ConnectionFlags, servers: string, 
       `with --nats, the hosts have the worker file: start rearguard host ${named} --worker ${first}, and give only ${named} here`,
     );
   }
-  const misplaced = Object.keys(WORKER_FLAGS).find((option) => option in given);
-  if (misplaced) throw new UsageError(`with --nats, each host sets --${misplaced}: give it to rearguard host`);
+  const misplaced = [...Object.keys(WORKER_FLAGS), 'jobs'].find((option) => option in given);
+  if (misplaced)
+    throw new UsageError(
+      `with --nats, each host sets --${misplaced === 'jobs' ? 'size' : misplaced}: give it to rearguard host`,
+    );
   if (name === undefined) throw new UsageError('--nats needs --name NAME: the name that rearguard host was given');
   return { servers, name, on: given.on, login: given };
 }
 
-function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
+function journalOf(given: Given<typeof FLAGS>, program: Program | undefined): RunArguments['journal'] {
   const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'repeated-ids': repeatedIds } = given;
-  const job = given.id === undefined ? undefined : `--id ${given.id}`;
+  const job = given.id === undefined ? program?.text : `--id ${given.id}`;
   if (file !== undefined)
     return { file, resume: resume || retryFailed, retryFailed, repeatedIds, job, force: given.force };
   const useless = (['resume', 'retry-failed', 'force', 'id', 'repeated-ids', 'output'] as const).find(
@@ -158,6 +176,6 @@ function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
 }
 
 function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate } = given;
+  const { recycle, retry, solver, ordered, size = given.jobs, concurrency, isolation, timeout, window, rate } = given;
   return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate };
 }

@@ -8,6 +8,7 @@ import { drainOnSignals, type WorkerPool, workerPool } from '../../../pool/exten
 import { fileJournal } from '../../journal/file-journal.js';
 import { readJournal } from '../../journal/read-journal.js';
 import { UsageError } from '../command-line.js';
+import { CommandSolver } from '../exec/command-solver.js';
 import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
 import { jsonLine, plainLine } from './json-line.js';
@@ -30,6 +31,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
   if (worker instanceof URL) checkWorkerFile(worker);
   checkInputs(files);
   checkDistinct(given);
+  const commands = 'words' in worker ? new CommandSolver(worker, given) : undefined;
   const journaled = journalOptions(given);
   const file = openResults(given, (message) => screen.messages.line(`rearguard run: ${message}`));
   const screen: RunScreen = new RunScreen(given.progress, file);
@@ -46,19 +48,28 @@ export async function runTasks(given: RunArguments): Promise<void> {
   const room = (): Promise<void> | undefined => screen.results.room() ?? screen.messages.room();
   const pool$ = await poolOf(worker, screen, {
     ...options,
+    ...commands?.options,
     ...fieldOptions(given),
     ...journaled,
     scheduler: () =>
       new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
     // What is left of a resumed run is not known before its end.
-    total: (screen.showsProgress || given.board) && !given.journal?.resume ? countLines(files) : undefined,
+    total:
+      (screen.showsProgress || given.board) && !given.journal?.resume ? countLines(files, given.separator) : undefined,
     // What workers print must not come between the results.
     logs: 'capture',
     signal: closed.signal,
     // As for a result, only a journal waits until a failure is printed.
-    deadLetters: { next: (letter) => (given.journal ? failures.task(letter) : void failures.task(letter)) },
+    deadLetters(letter) {
+      commands?.printFailed(letter.error, screen);
+      return given.journal ? failures.task(letter) : void failures.task(letter);
+    },
     // For a journal, a result counts as processed once the operating system has it: only then is it not printed again.
     processResult(result, task) {
+      if (commands) {
+        const written = commands.print(result, task, screen);
+        return given.journal ? written : room();
+      }
       let text: string | Uint8Array;
       try {
         text = textOf(task, result);
@@ -72,6 +83,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     // Many results are written together.
     processConcurrency: given.journal ? MOST_PROCESSING : 1,
   });
+  if (commands) commands.onHalt = () => pool$.drain({ waiting: 'cancel' });
   drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   pool$.logs$.subscribe(({ host, text }) => screen.messages.line(host === undefined ? text : `${host}: ${text}`));
   await showBoard(pool$, given, screen);
@@ -94,6 +106,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
   } catch (error) {
     onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
   } finally {
+    await commands?.close();
     screen.end();
     failures.close();
     file?.close();
@@ -106,6 +119,8 @@ async function poolOf(
   options: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>,
 ): Promise<WorkerPool<unknown>> {
   if (worker instanceof URL) return workerPool<unknown, unknown, void>({ ...options, worker });
+  // The options have the solver.
+  if ('words' in worker) return workerPool(options as WorkerPoolOptions<unknown, unknown, void>);
   // Only this needs the client of NATS.
   return (await import('./run-on-hosts.js')).poolOnHosts(worker, options, screen);
 }
@@ -114,7 +129,7 @@ async function poolOf(
 async function showBoard(pool: WorkerPool<unknown>, { board, worker }: RunArguments, screen: RunScreen): Promise<void> {
   if (!board) return;
   const { serveBoard } = await import('../../monitor/board/serve-board.js');
-  const { url } = await serveBoard(pool, { ...board, name: worker instanceof URL ? undefined : worker.name });
+  const { url } = await serveBoard(pool, { ...board, name: 'name' in worker ? worker.name : undefined });
   screen.messages.line(`rearguard run: board at ${url}`);
 }
 
@@ -166,6 +181,8 @@ function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failu
   if (isUnread) process.exitCode ??= OUTPUT_CLOSED;
   else if (error instanceof PoolClosedError || (error as Error).name === 'AbortError') {
     if (error instanceof PoolClosedError) failures.givenUp(error.givenUp, error.cause as Error);
+    // Without a signal, it was `--halt`.
+    process.exitCode ??= 1;
     const [done, failed, cancelled] = [status.done, status.failed, status.cancelled].map((n) =>
       n.toLocaleString('en-US'),
     );

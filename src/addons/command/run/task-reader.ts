@@ -14,6 +14,7 @@ export interface BrokenLine {
 
 export interface TaskFormat {
   readonly lines: boolean;
+  readonly separator?: number | undefined;
   /** Fields that each task must have. */
   readonly key: string | undefined;
   readonly priority: string | undefined;
@@ -88,7 +89,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
   private parse(line: Line): { readonly value: unknown } | undefined {
     try {
       if (line instanceof UndecodableLine) throw new Error('the line is not valid UTF-8');
-      const value = this.format.lines ? line : parseTask(line, this.format);
+      const value = this.format.lines ? line : parseTask(line as string, this.format);
       this.hasTask = true;
       return { value };
     } catch (thrown) {
@@ -98,7 +99,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
       // A task beyond a limit has the right format.
       if (!this.hasTask && !(error instanceof RangeError))
         throw new UsageError(`${at}: ${error.message}${this.hint(error)}`);
-      this.events.broken({ at, input: line instanceof UndecodableLine ? line.text : line, error });
+      this.events.broken({ at, input: line instanceof UndecodableLine ? line.text : (line as string), error });
       return undefined;
     }
   }
@@ -121,7 +122,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
       const file = this.files[this.fileIndex];
       if (file === undefined) break;
       this.stream = openInput(file);
-      this.blocks = readLines(this.stream);
+      this.blocks = readLines(this.stream, this.format.separator);
     }
     return false;
   }

@@ -72,7 +72,8 @@ export class TextOutput {
     return this.drained;
   }
 
-  private flush(): void {
+  /** Writes what waits. */
+  flush(): void {
     const { bytes, text, length, settle } = this;
     if (length === 0) return;
     this.bytes = [];

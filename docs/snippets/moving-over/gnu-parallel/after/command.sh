@@ -1,1 +1,1 @@
-printf '%s\n' LICENSE README.md package.json | rearguard run sha256sum.worker.js --lines --ordered
+printf '%s\n' LICENSE README.md package.json | rearguard run -k -- sha256sum

@@ -1,0 +1,118 @@
+import { Buffer } from 'node:buffer';
+import { type ChildProcess, fork } from 'node:child_process';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import type { CommandEnd, FromLauncher, ToLauncher } from './launcher-messages.js';
+import { ProcessFamily } from './process-family.js';
+
+/** What a command has printed. */
+export interface Output {
+  readonly stdout: Uint8Array;
+  readonly stderr: Uint8Array;
+}
+
+/** `lost` says what has happened to its launcher. */
+export type Ended = CommandEnd & Output & { readonly lost?: string };
+
+interface Running {
+  pid: number | undefined;
+  readonly stdout: Uint8Array[];
+  readonly stderr: Uint8Array[];
+  end(how: Omit<Ended, keyof Output>): void;
+}
+
+interface Launcher {
+  readonly child: ChildProcess;
+  readonly running: Map<number, Running>;
+  readonly gone: Promise<void>;
+}
+
+/** From the folder of the chunks, where the build puts this code. */
+const LAUNCHER = '../command/launcher.js';
+
+/** Runs programs in launcher processes, which are started as they are needed. */
+export class Launchers {
+  private readonly all = new Set<Launcher>();
+  private readonly most: number;
+  private nextId = 0;
+
+  constructor(most: number) {
+    this.most = most;
+  }
+
+  /** Number of commands that have not ended. */
+  get running(): number {
+    return [...this.all].reduce((sum, { running }) => sum + running.size, 0);
+  }
+
+  /** Resolves when the program and its children have ended. @param timeout - in ms */
+  run(argv: readonly string[], timeout: number | undefined): Promise<Ended> {
+    const { child, running } = this.leastBusy();
+    const id = this.nextId++;
+    return new Promise((resolve) => {
+      const [stdout, stderr]: [Uint8Array[], Uint8Array[]] = [[], []];
+      const end: Running['end'] = (how) => {
+        running.delete(id);
+        resolve({ ...how, stdout: Buffer.concat(stdout), stderr: Buffer.concat(stderr) });
+      };
+      running.set(id, { pid: undefined, stdout, stderr, end });
+      send(child, { type: 'run', id, argv, timeout });
+    });
+  }
+
+  /** Ends all commands that run. */
+  stop(): void {
+    for (const { child, running } of this.all) for (const id of running.keys()) send(child, { type: 'stop', id });
+  }
+
+  /** Resolves when no command and no launcher is left. */
+  async close(): Promise<void> {
+    for (const { child } of this.all) if (child.connected) child.disconnect();
+    await Promise.all([...this.all].map(({ gone }) => gone));
+  }
+
+  private leastBusy(): Launcher {
+    const [least] = [...this.all].sort((a, b) => a.running.size - b.running.size);
+    return least && (least.running.size === 0 || this.all.size >= this.most) ? least : this.start();
+  }
+
+  private start(): Launcher {
+    const { bun, deno } = process.versions;
+    const child = fork(fileURLToPath(new URL(LAUNCHER, import.meta.url)), {
+      execArgv: bun || deno ? [] : ['--max-semi-space-size=1'],
+      env: { ...process.env, NODE_OPTIONS: '' },
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+      serialization: 'advanced',
+      detached: process.platform !== 'win32',
+    });
+    const running = new Map<number, Running>();
+    const gone = new Promise<string>((resolve) => {
+      child.on('error', ({ message }) => resolve(`could not be started: ${message}`));
+      child.on('exit', (code, signal) => resolve(signal ? `was killed by ${signal}` : `exited with code ${code}`));
+    }).then((lost) => {
+      this.all.delete(launcher);
+      for (const { pid, end } of running.values()) {
+        // One that exits in order has ended its commands.
+        if (pid !== undefined && child.exitCode !== 0) new ProcessFamily(pid).signal('SIGKILL');
+        end({ lost });
+      }
+    });
+    child.on('message', ({ id, pid, stdout, stderr, end }: FromLauncher) => {
+      const command = running.get(id);
+      if (!command) return;
+      command.pid = pid;
+      command.stdout.push(...stdout);
+      command.stderr.push(...stderr);
+      if (end) command.end(end);
+    });
+    send(child, { type: 'environment', env: { ...process.env } });
+    const launcher = { child, running, gone };
+    this.all.add(launcher);
+    return launcher;
+  }
+}
+
+/** If the launcher is gone, `exit` or `error` says so. */
+function send(child: ChildProcess, message: ToLauncher): void {
+  if (child.connected) child.send(message, () => undefined);
+}

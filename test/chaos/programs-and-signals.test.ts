@@ -1,0 +1,108 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { endOf, runCommand, withCommand } from '../support/command.js';
+import { fixture } from '../support/mission.js';
+import { temporaryFolder } from '../support/programs.js';
+import { waitFor } from '../support/wait-for.js';
+
+const linesIn = (folder: string, file: string): string[] =>
+  existsSync(join(folder, file)) ? readFileSync(join(folder, file), 'utf8').split('\n').slice(0, -1) : [];
+
+/** Those that have ended and wait for their parent do not count. */
+const alive = (pids: readonly string[]): string[] =>
+  String(spawnSync('ps', ['-o', 'stat=,pid=', '-p', pids.join()]).stdout)
+    .split('\n')
+    .filter((line) => /^\s*[^\sZ]/.test(line));
+
+const waitsFor = (file: string): string => `until [ -e ${file} ]; do sleep 0.02; done`;
+
+/** Starts the command as a terminal does: as the leader of a process group. */
+function startInGroup(args: readonly string[], input: string, cwd: string) {
+  const child = spawn('rearguard', ['run', ...args], { env: withCommand(), cwd, detached: true });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  child.stdin.end(input);
+  return { child, ending: endOf(child), signal: (name: string) => process.kill(-(child.pid as number), name) };
+}
+
+describe('no command outlives rearguard run', () => {
+  /** Neither this shell nor its child ends on SIGTERM. */
+  const STUBBORN = 'trap "" TERM; sleep 1000 & echo $$,$! >> pids; wait; : {}';
+
+  it.each(['SIGTERM', 'SIGKILL'])('after Ctrl-C and %s', async (second) => {
+    const folder = temporaryFolder();
+    const { child, ending, signal } = startInGroup(['-j2', '--shell', '--', STUBBORN], 'a\nb\n', folder);
+    await waitFor(() => expect(linesIn(folder, 'pids')).toHaveLength(2));
+    signal('SIGINT');
+    await once(child.stderr, 'data');
+    expect(alive(linesIn(folder, 'pids'))).toHaveLength(4);
+    signal(second);
+    await ending;
+    expect(alive(linesIn(folder, 'pids'))).toEqual([]);
+  });
+
+  it('after its time limit, also in another process group', async () => {
+    const folder = temporaryFolder();
+    const script = 'timeout 1000 sleep 1000 & echo $$,$! >> pids; wait; : {}';
+    const { code, stderr } = await runCommand(['run', '--timeout', '300ms', '--shell', '--', script], 'a', folder);
+    expect({ code, stderr }).toEqual({
+      code: 1,
+      stderr: 'rearguard run: "a": ran longer than its timeout of 300 ms\n',
+    });
+    expect(alive(linesIn(folder, 'pids'))).toEqual([]);
+  });
+
+  it('if its program has left it running', async () => {
+    const { code, stdout, stderr } = await runCommand(['run', '--shell', '--', 'sleep {} & echo $!'], '1000');
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.stringContaining('has left running') });
+    expect(alive([stdout.trim()])).toEqual([]);
+  });
+});
+
+describe('a signal loses nothing', () => {
+  const worker = fileURLToPath(fixture('starts-shell.worker.mjs'));
+  const wait = `echo $$ >> pids; ${waitsFor('go')}`;
+  const journal = ['--journal', 'job', '--resume', '--dead', 'dead'];
+
+  async function expectAllDone(folder: string, args: string[], input: string, first: { stdout: string }) {
+    writeFileSync(join(folder, 'go'), '');
+    const { code, stdout } = await runCommand(['run', ...args], input, folder);
+    const seen = { code, results: first.stdout + stdout, dead: linesIn(folder, 'dead') };
+    expect(seen).toEqual({ code: 0, results: 'done\n'.repeat(4), dead: [] });
+  }
+
+  it.each([
+    ['SIGINT', 130, []],
+    ['SIGHUP', 129, ['--retry', '2']],
+    ['SIGTERM', 143, ['--isolation', 'process']],
+  ])('if %s goes to the group of a worker file', async (name, code, options) => {
+    const folder = temporaryFolder();
+    const args = [worker, '--lines', '-j3', ...journal, ...options];
+    const input = ['', 'trap "exit 130" INT TERM HUP;', 'trap "exit 1" INT TERM HUP;', '']
+      .map((trap) => `${trap}${wait}\n`)
+      .join('');
+    const { child, ending, signal } = startInGroup(args, input, folder);
+    await waitFor(() => expect(linesIn(folder, 'pids')).toHaveLength(3));
+    signal(name);
+    await once(child.stderr, 'data');
+    writeFileSync(join(folder, 'go'), '');
+    expect(await ending).toMatchObject({ code, stderr: expect.stringContaining(' 0 failed') });
+    await expectAllDone(folder, args, input, await ending);
+  });
+
+  it('if a service manager signals the commands as well', async () => {
+    const folder = temporaryFolder();
+    const args = ['-j2', ...journal, '--shell', '--', `${wait}; echo {}`];
+    const input = 'done\n'.repeat(4);
+    const { ending, signal } = startInGroup(args, input, folder);
+    await waitFor(() => expect(linesIn(folder, 'pids')).toHaveLength(2));
+    process.kill(Number(linesIn(folder, 'pids')[0]), 'SIGTERM');
+    signal('SIGTERM');
+    writeFileSync(join(folder, 'go'), '');
+    expect(await ending).toMatchObject({ code: 143, stderr: expect.stringContaining(' 0 failed') });
+    await expectAllDone(folder, args, input, await ending);
+  });
+});
