@@ -64,11 +64,11 @@ const PARTS = [
     output: { ...READABLE, dir: 'dist/threads-js' },
   })),
 
-  // The page of rearguard/report, with the library that draws its charts: it needs no network.
+  // The page of rearguard/report, in one piece: it needs no network.
   {
     ...COMMON,
     input: 'scripts/report-page/page.mjs',
-    plugins: [licences(), pageAsText('scripts/report-page/page.css')],
+    plugins: [pageAsText('scripts/report-page/page.css')],
     output: { dir: 'dist/report', format: 'iife', minify: true, comments: false },
   },
 ];

@@ -6,7 +6,7 @@
  */
 
 export type { Reportable } from './addons/monitor/report/observed-pool.js';
-export { report } from './addons/monitor/report/report.js';
+export { type ReportOptions, report } from './addons/monitor/report/report.js';
 export { trace } from './addons/monitor/report/trace.js';
 export type {
   HostDetails,

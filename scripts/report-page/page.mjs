@@ -1,5 +1,5 @@
 // The script of the page that rearguard/report writes: see scripts/build.mjs.
-import { areaY, axisX, axisY, dot, lineY, plot, rect, rectY, ruleY } from '@observablehq/plot';
+import { Drawing, logTicks, ticksUpTo } from './drawing.mjs';
 
 const run = JSON.parse(document.getElementById('run').textContent);
 
@@ -22,7 +22,10 @@ function duration(ms) {
 
 /** Up to this number of attempts, the timeline says it all. */
 const FEW = 50;
-const ENDED = run.done + run.retried + run.failed;
+/** Failures that are shown at once. A click shows the others. */
+const FIRST_FAILURES = 3;
+const sum = (values) => values.reduce((a, b) => a + b, 0);
+const ENDED = sum(run.durations.map(([, many]) => many));
 
 /** Length of the run, and the unit for its time axis. */
 const LENGTH = Math.max(run.ms, 1);
@@ -32,160 +35,116 @@ const [UNIT_MS, UNIT] = [
   [60_000, 'min', 300 * 60_000],
   [3_600_000, 'h', Number.POSITIVE_INFINITY],
 ].find(([, , upTo]) => LENGTH < upTo);
-/** Size and margins of the charts below the timeline. */
-const CHART = { height: 180, marginLeft: 64, marginRight: 12, marginTop: 10, marginBottom: 26 };
+/** Height of the charts below the timeline, without their margins. */
+const HEIGHT = 144;
 const onHost = (host) => (host ? ` on ${host}` : '');
-const time = (ms) => ms / UNIT_MS;
-const timeScale = { domain: [0, time(LENGTH)], label: null };
-const timeAxis = (width) =>
-  axisX({ ticks: Math.max(2, Math.min(10, width / 110)), tickFormat: (at) => `${number(at)} ${UNIT}`, tickSize: 0 });
+const counted = (value, one, many) => `${number(value)} ${value === 1 ? one : many}`;
+
+/** Draws the axis of the run's time. Returns where a moment lies on it. */
+function timeAxis(drawing) {
+  const x = (ms) => (ms / LENGTH) * drawing.width;
+  for (const tick of ticksUpTo(LENGTH / UNIT_MS, Math.min(10, drawing.width / 70))) {
+    if (tick * UNIT_MS <= LENGTH) drawing.xTick(x(tick * UNIT_MS), `${number(tick)} ${UNIT}`);
+  }
+  return x;
+}
+
+/** Draws an axis from 0 to at least `most`. Returns where a value lies on it. */
+function valueAxis(drawing, most, unit) {
+  const ticks = ticksUpTo(Math.max(most, 1), Math.min(4, Math.max(most, 1)));
+  const y = (value) => drawing.height * (1 - value / ticks.at(-1));
+  for (const tick of ticks) drawing.yTick(y(tick), short(tick) + unit);
+  return y;
+}
 
 function timeline(width) {
-  const rowHeight = run.lanes > 24 ? 14 : run.lanes > 8 ? 22 : 30;
-  const rows = { y1: (d) => d.lane, y2: (d) => d.lane + 1, insetTop: rowHeight / 10, insetBottom: rowHeight / 10 };
-  const busy = run.busyByTime.flatMap((row, lane) =>
-    row.map((ms, i) => ({
-      lane,
-      from: time(i * run.bucketMs),
-      to: time(Math.min((i + 1) * run.bucketMs, LENGTH)),
-      share: Math.min(1, ms / run.bucketMs),
-    })),
-  );
-  // A bar that would be thinner than a pixel is part of the busy time behind it. Failures are always shown.
-  const pixel = LENGTH / width;
-  const bars = run.bars.filter(({ from, to, end }) => end !== 'done' || to - from > pixel);
-  const showsAll = bars.length === ENDED;
-  return plot({
-    width,
-    height: run.lanes * rowHeight + 30,
-    marginLeft: 64,
-    marginRight: 12,
-    marginTop: 4,
-    marginBottom: 26,
-    x: timeScale,
-    y: { domain: [run.lanes, 0], label: null },
-    marks: [
-      timeAxis(width),
-      axisY(
-        busy.length === 0
-          ? []
-          : run.busyByTime.map((_, lane) => lane).filter((lane) => run.lanes <= 40 || lane % 5 === 0),
-        { tickSize: 0, tickFormat: (lane) => `worker ${lane + 1}`, dy: rowHeight / 2 },
-      ),
-      showsAll
-        ? null
-        : rect(
-            busy.filter(({ share }) => share > 0),
-            {
-              ...rows,
-              x1: 'from',
-              x2: 'to',
-              fill: COLORS.done,
-              // Tiny tasks keep a worker busy for a small share of the time, and must be seen as well.
-              fillOpacity: (d) => 0.35 + 0.4 * d.share,
-            },
-          ),
-      rect(bars, {
-        ...rows,
-        x1: (d) => time(d.from),
-        x2: (d) => time(Math.max(d.to, d.from + 2 * pixel)),
-        fill: (d) => COLORS[d.end],
-        stroke: 'var(--paper)',
-        strokeWidth: 0.5,
-        title: (d) => `${d.task}\n${duration(d.to - d.from)}, ${WORDS[d.end]}${onHost(d.host)}`,
-        tip: true,
-      }),
-      rect(run.losses, {
-        ...rows,
-        x1: (d) => time(d.from),
-        x2: (d) => time(d.at),
-        fill: COLORS.failed,
-        fillOpacity: 0.35,
-      }),
-      dot(run.losses, {
-        x: (d) => time(d.at),
-        y: (d) => d.lane + 0.5,
-        symbol: 'times',
-        stroke: 'var(--failed)',
-        strokeWidth: 2.5,
-        r: 5,
-        title: (d) => `worker lost after ${duration(d.at)}: it ${d.reason}`,
-        tip: true,
-      }),
-    ],
-  });
+  const row = run.lanes > 24 ? 14 : run.lanes > 8 ? 22 : 30;
+  // Failed tasks have a row of their own, above the workers.
+  const first = run.failed > 0 ? 1 : 0;
+  const drawing = new Drawing(width, (first + run.lanes) * row);
+  const x = timeAxis(drawing);
+  const middle = (lane) => (first + lane + 0.5) * row;
+  const box = (lane, from, to, least = 0) => {
+    const left = Math.min(x(from), drawing.width - least);
+    return { x: left, y: middle(lane) - 0.4 * row, width: Math.max(x(to) - left, least), height: 0.8 * row };
+  };
+  const bucket = (i) => [i * run.bucketMs, Math.min((i + 1) * run.bucketMs, LENGTH)];
+
+  if (first > 0) drawing.yLabel(middle(-1), 'failed');
+  for (const [i, many] of run.deadByTime.entries()) {
+    const tip = `${counted(many, 'task', 'tasks')} failed after ${duration(i * run.bucketMs)}`;
+    if (many > 0) drawing.rect(box(-1, ...bucket(i), 3), { fill: COLORS.failed }, tip);
+  }
+  // A bar that would be thinner than a pixel is part of the busy time behind it. Failures are always shown, on top.
+  const kept = [...run.bars, ...run.failedBars];
+  const bars = [
+    ...kept.filter(({ from, to, end }) => end === 'done' && x(to - from) > 1),
+    ...kept.filter(({ end }) => end === 'retried'),
+    ...kept.filter(({ end }) => end === 'failed'),
+  ];
+  for (const [lane, busy] of run.busyByTime.entries()) {
+    if (run.lanes <= 40 || lane % 5 === 0) drawing.yLabel(middle(lane), `worker ${lane + 1}`);
+    for (const [i, ms] of bars.length < ENDED ? busy.entries() : []) {
+      // Tiny tasks keep a worker busy for a small share of the time, and must be seen as well.
+      const strength = 0.35 + 0.4 * Math.min(1, ms / run.bucketMs);
+      if (ms > 0) drawing.rect(box(lane, ...bucket(i)), { fill: COLORS.done, 'fill-opacity': strength });
+    }
+  }
+  for (const { lane, from, to, end, task, host } of bars) {
+    const look = { fill: COLORS[end], stroke: 'var(--paper)', 'stroke-width': 0.5 };
+    const tip = `${task}\n${duration(to - from)}, ${WORDS[end]}${onHost(host)}`;
+    drawing.rect(box(lane, from, to, end === 'done' ? 2 : 3), look, tip);
+  }
+  for (const { lane, from, at, reason } of run.losses) {
+    drawing.rect(box(lane, from, at), { fill: COLORS.failed, 'fill-opacity': 0.35 });
+    drawing.line(`M${x(at) - 5},${middle(lane) - 5}l10,10m0,-10l-10,10`, COLORS.failed, 2.5);
+    const cross = { x: x(at) - 5, y: middle(lane) - 5, width: 10, height: 10 };
+    drawing.tip(cross, `worker lost after ${duration(at)}: it ${reason}`);
+  }
+  return drawing;
 }
 
 function throughput(width) {
-  // A point for every six pixels, and for every five tasks if there are few.
+  const drawing = new Drawing(width, HEIGHT);
+  // A step for every six pixels, and for every five tasks if there are few.
   const size = Math.ceil(run.doneByTime.length / Math.min(width / 6, ENDED / 5));
-  const points = [];
+  const steps = [];
   for (let i = 0; i < run.doneByTime.length; i += size) {
     const from = i * run.bucketMs;
     const to = Math.min((i + size) * run.bucketMs, LENGTH);
-    const perSecond = (series) =>
-      (series.slice(i, i + size).reduce((a, b) => a + b, 0) * 1000) / Math.max(to - from, 1);
-    points.push({ at: time((from + to) / 2), done: perSecond(run.doneByTime), failed: perSecond(run.failedByTime) });
+    const perSecond = (series) => (sum(series.slice(i, i + size)) * 1000) / Math.max(to - from, 1);
+    steps.push({ from, to, done: perSecond(run.doneByTime), failed: perSecond(run.failedByTime) });
   }
-  const hasFailures = run.failed + run.retried > 0;
-  return plot({
-    width,
-    ...CHART,
-    x: timeScale,
-    y: {
-      label: null,
-      nice: true,
-      domain: [0, Math.max(1, ...points.map(({ done, failed }) => Math.max(done, failed)))],
-    },
-    marks: [
-      timeAxis(width),
-      axisY({ ticks: 4, tickFormat: (value) => `${short(value)}/s`, tickSize: 0 }),
-      ruleY([0], { stroke: 'var(--line)' }),
-      areaY(points, { x: 'at', y: 'done', fill: COLORS.done, fillOpacity: 0.2, curve: 'step' }),
-      lineY(points, {
-        x: 'at',
-        y: 'done',
-        stroke: COLORS.done,
-        strokeWidth: 1.5,
-        curve: 'step',
-        title: (d) =>
-          `${number(round(d.done, 3))} done per second${d.failed > 0 ? `\n${number(round(d.failed, 3))} failed per second` : ''}`,
-        tip: 'x',
-      }),
-      hasFailures
-        ? lineY(points, { x: 'at', y: 'failed', stroke: COLORS.failed, strokeWidth: 1.5, curve: 'step' })
-        : null,
-    ],
-  });
+  const x = timeAxis(drawing);
+  const y = valueAxis(drawing, Math.max(...steps.flatMap(({ done, failed }) => [done, failed])), '/s');
+  const path = (kind) => `M0,${y(0)}${steps.map((step) => `V${y(step[kind])}H${x(step.to)}`).join('')}`;
+  drawing.add('path', { d: `${path('done')}V${y(0)}`, fill: COLORS.done, 'fill-opacity': 0.2 });
+  drawing.line(path('done'), COLORS.done, 1.5);
+  if (run.failed + run.retried > 0) drawing.line(path('failed'), COLORS.failed, 1.5);
+  for (const { from, to, done, failed } of steps) {
+    const bad = failed > 0 ? `\n${number(round(failed, 3))} failed per second` : '';
+    const column = { x: x(from), y: 0, width: x(to - from), height: HEIGHT };
+    drawing.tip(column, `${number(round(done, 3))} done per second${bad}`);
+  }
+  return drawing;
 }
 
 function histogram(width) {
+  const drawing = new Drawing(width, HEIGHT);
   const bars = run.durations.map(([step, many]) => ({ from: 2 ** (step / 4), to: 2 ** ((step + 1) / 4), many }));
-  return plot({
-    width,
-    ...CHART,
-    x: { type: 'log', domain: [bars[0].from / 1.2, bars.at(-1).to * 1.2], label: null },
-    y: { label: null, nice: true },
-    marks: [
-      axisX({
-        ticks: Math.max(2, Math.min(8, width / 100)),
-        tickFormat: (ms) => (Math.log10(ms) % 1 === 0 ? duration(ms) : ''),
-        tickSize: 0,
-      }),
-      axisY({ ticks: 4, tickFormat: (value) => (Number.isInteger(value) ? short(value) : ''), tickSize: 0 }),
-      ruleY([0], { stroke: 'var(--line)' }),
-      rectY(bars, {
-        x1: 'from',
-        x2: 'to',
-        y: 'many',
-        fill: COLORS.done,
-        inset: 0.5,
-        title: ({ from, to, many }) =>
-          `${duration(from)} to ${duration(to)}\n${number(many)} attempts, ${round((many / ENDED) * 100, 2)} %`,
-        tip: 'x',
-      }),
-    ],
-  });
+  const { ticks, least, most } = logTicks(bars[0].from, bars.at(-1).to, drawing.width / 64);
+  const x = (ms) => (Math.log(ms / least) / Math.log(most / least)) * drawing.width;
+  for (const ms of ticks) drawing.xTick(x(ms), duration(ms).replace(/ 0 \w+$/, ''));
+  const y = valueAxis(drawing, Math.max(...bars.map(({ many }) => many)), '');
+  for (const { from, to, many } of bars) {
+    const column = { x: x(from), y: 0, width: Math.max(x(to) - x(from) - 1, 1), height: HEIGHT };
+    // One slow attempt among millions must be seen.
+    const height = Math.max(HEIGHT - y(many), 2);
+    drawing.rect({ ...column, y: HEIGHT - height, height }, { fill: COLORS.done });
+    const share = `${counted(many, 'attempt', 'attempts')}, ${round((many / ENDED) * 100, 2)} %`;
+    drawing.tip(column, `${duration(from)} to ${duration(to)}\n${share}`);
+  }
+  return drawing;
 }
 
 function element(name, className, ...children) {
@@ -198,14 +157,7 @@ function element(name, className, ...children) {
 const charts = [];
 function chart(title, note, draw) {
   const figure = element('figure');
-  charts.push(() => {
-    const drawing = draw(figure.clientWidth);
-    // For a screen reader it is one picture. The labels of its parts would only say "rect" or "line".
-    for (const part of drawing.querySelectorAll('[aria-label]')) part.removeAttribute('aria-label');
-    drawing.setAttribute('role', 'img');
-    drawing.setAttribute('aria-label', `Chart: ${title}`);
-    figure.replaceChildren(drawing);
-  });
+  charts.push(() => draw(figure.clientWidth).showIn(figure, `Chart: ${title}`));
   return element('section', '', element('h2', '', title), element('p', 'note', note), figure);
 }
 
@@ -216,12 +168,47 @@ function table(title, note, columns, rows) {
   return element('section', '', element('h2', '', title), element('p', 'note', note), element('div', 'scroll', whole));
 }
 
+function failure({ task, error, place, attempts, ms, printed, host }) {
+  const tried = `${counted(attempts, 'attempt', 'attempts')}, ${duration(ms)}${onHost(host)}`;
+  return element(
+    'div',
+    'failure',
+    element('code', '', task),
+    element('div', 'error', error),
+    element(
+      'div',
+      'note',
+      ...(place ? ['at ', element('code', '', place), ', '] : []),
+      element('span', 'whole', tried),
+    ),
+    printed.length > 0 ? element('pre', '', printed.join('\n')) : '',
+  );
+}
+
+function failures() {
+  const all = run.failures.map(failure);
+  const rest = all.splice(FIRST_FAILURES);
+  const kept = run.failures.length;
+  return element(
+    'section',
+    '',
+    element('h2', '', 'Failed'),
+    run.failed > kept ? element('p', 'note', `The first ${kept} of ${number(run.failed)}.`) : '',
+    ...all,
+    rest.length > 0 ? element('details', '', element('summary', '', `${rest.length} more`), ...rest) : '',
+  );
+}
+
+const { job, input, earlier } = run;
 const facts = [
   [number(run.done), run.done === 1 ? 'task done' : 'tasks done', 'done'],
   run.failed > 0 && [number(run.failed), 'failed', 'failed'],
   run.cancelled > 0 && [number(run.cancelled), 'cancelled', ''],
   run.retried > 0 && [number(run.retried), run.retried === 1 ? 'attempt repeated' : 'attempts repeated', 'retried'],
   run.lost > 0 && [number(run.lost), run.lost === 1 ? 'worker lost' : 'workers lost', 'failed'],
+  run.reused > 0 && [number(run.reused), run.reused === 1 ? 'result reused' : 'results reused', ''],
+  earlier?.done > 0 && [number(earlier.done), 'done in earlier runs', ''],
+  earlier?.failed > 0 && [number(earlier.failed), 'failed in earlier runs', 'failed'],
   [duration(run.ms), 'from start to end', ''],
   [`${number(round((run.done * 1000) / LENGTH, 3))}/s`, 'tasks done', ''],
 ].filter(Boolean);
@@ -229,15 +216,18 @@ const facts = [
 const ENDS = { stopped: '', failed: ' The run ended with an error.', running: ' The pool was still open.' };
 
 const sections = [
-  element('h1', '', 'Report of a run'),
+  element('h1', '', job || 'Report of a run'),
+  input ? element('p', 'note', `Tasks from ${input}`) : '',
   element('p', 'note', `Began ${new Date(run.beganAt).toLocaleString()}.${ENDS[run.phase] ?? ''}`),
   element('ul', 'facts', ...facts.map(([value, what, kind]) => element('li', kind, element('b', '', value), what))),
 ];
-if (run.lanes > 0) {
+if (job) document.title = `${job}: report of a run`;
+if (run.failures.length > 0) sections.push(failures());
+if (ENDED > 0) {
   sections.push(
     chart(
       'What the workers did',
-      `A bar is an attempt of a task, a cross a lost worker.${ENDED > FEW ? ' Where tasks are too short for bars, the colour is stronger the busier the worker was.' : ''}`,
+      `A bar is an attempt of a task, a cross a lost worker.${run.failed + run.retried > 0 ? ' Red has failed, amber was tried again.' : ''}${ENDED > FEW ? ' Where tasks are too short for bars, the colour is stronger the busier the worker was.' : ''}`,
       timeline,
     ),
   );
@@ -246,7 +236,7 @@ if (run.lanes > 0) {
       run.failed + run.retried > 0 ? 'The red line shows failed attempts.' : 'Tasks that were done over time.';
     sections.push(
       chart('Tasks per second', note, throughput),
-      chart('How long attempts took', 'The scale of the time is logarithmic.', histogram),
+      chart('How long attempts took', 'Number of attempts by their running time, on a logarithmic scale.', histogram),
     );
   }
   sections.push(
@@ -263,27 +253,8 @@ if (run.lanes > 0) {
     ),
   );
 }
-if (run.lanes === 0) {
+if (ENDED === 0) {
   sections.push(element('p', '', run.cancelled + run.lost > 0 ? 'No task has ended.' : 'No task ran.'));
-}
-if (run.failures.length > 0) {
-  const note =
-    run.failed > run.failures.length
-      ? `The first ${run.failures.length} of ${number(run.failed)}.`
-      : 'Each with what its last attempt printed at its end.';
-  sections.push(
-    table(
-      'Failed',
-      note,
-      ['Task', 'Error', 'Attempts', 'Time'],
-      run.failures.map(({ task, error, attempts, ms, printed, host }) => [
-        element('code', '', task),
-        element('div', '', error, ...(printed.length > 0 ? [element('pre', '', printed.join('\n'))] : [])),
-        `${attempts}`,
-        duration(ms) + onHost(host),
-      ]),
-    ),
-  );
 }
 const main = element('main', '', ...sections);
 document.body.append(main);

@@ -295,7 +295,7 @@ describe('the files about a run', () => {
     const [page, trace] = [join(folder, 'run.html'), join(folder, 'run.json')];
     const { code } = await solve([echo(1), { do: 'throw', message: 'no' }], '--report', page, '--trace', trace);
     expect(code).toBe(1);
-    expect(statSync(page).size).toBeGreaterThan(100_000);
+    expect(statSync(page).size).toBeGreaterThan(5_000);
     const events = JSON.parse(readFileSync(trace, 'utf8')) as { ph: string; cat: string }[];
     expect(
       events
@@ -333,7 +333,8 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect([...printed].sort()).toEqual(['a', 'b', 'c', 'held']);
     const { stdout } = await runCommand(['journal', journalIn(folder), '--results']);
     expect(parse(stdout).sort()).toEqual(['a', 'b', 'b', 'b', 'c', 'held']);
-    expect(await solve(shuffled([...tasks, held]), ...again)).toEqual({ code: 0, stdout: '', stderr: '' });
+    const stderr = 'rearguard run: earlier runs: 6 done, 0 failed\n';
+    expect(await solve(shuffled([...tasks, held]), ...again)).toEqual({ code: 0, stdout: '', stderr });
   });
 
   it('prints the results again that nobody could read', async () => {
@@ -358,7 +359,8 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect((await runCommand(['run', worker, file, '--id', 'id', ...journal])).code).toBe(1);
 
     const resumed = await runCommand(['run', worker, file, '--id', 'id', ...journal, '--resume']);
-    const stderr = 'rearguard run: 1 task failed in earlier runs: --retry-failed solves them again\n';
+    const earlier = 'rearguard run: earlier runs: 1 done, 1 failed';
+    const stderr = `${earlier}\nrearguard run: 1 task failed in earlier runs: --retry-failed solves them again\n`;
     expect(resumed).toEqual({ code: 1, stdout: '', stderr });
 
     const failed = await runCommand(['journal', journalIn(folder), '--failed']);
@@ -366,7 +368,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     // It is the same task, because its id is the same.
     writeFileSync(file, ndjson({ id: 7, ...echo('good now') }, { id: 5, ...echo(5) }));
     const retried = await runCommand(['run', worker, file, '--id', 'id', ...journal, '--retry-failed']);
-    expect(retried).toEqual({ code: 0, stdout: ndjson('good now'), stderr: '' });
+    expect(retried).toEqual({ code: 0, stdout: ndjson('good now'), stderr: `${earlier}: those are solved again\n` });
 
     const all = await runCommand(['journal', journalIn(folder), '--results']);
     expect(parse(all.stdout)).toEqual([5, 'good now']);
@@ -393,7 +395,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     const journal = journalIn(temporaryFolder());
     await solve(Array(12).fill({ do: 'throw', message: 'no' }), '--journal', journal);
     const { stdout } = await runCommand(['journal', journal]);
-    expect(stdout).toContain('failed:\n  {"do":"throw","message":"no"}: TypeError: no (1 attempt)\n');
+    expect(stdout).toContain('failed:\n  {"do":"throw","message":"no"}: TypeError: no (1 attempt) (test/fixtures/');
     expect(stdout).toMatch(/\n {2}and 2 more: see --failed\n$/);
     const other = await runCommand(['journal', worker]);
     const message = `${worker} is no journal of rearguard: give the file that a run has written as its journal`;

@@ -89,6 +89,25 @@ test('the charts of millions of tasks have room for their numbers, and short tas
   expect(Math.min(...strengths)).toBeGreaterThan(0.3);
 });
 
+test.each([390, 1280])('the histogram has durations on its axis that do not touch, %i px wide', async (width) => {
+  const { page } = await open('many', { viewport: { width, height: 800 } });
+  const boxes = await page
+    .locator('svg[aria-label*="How long"] text[text-anchor=middle]')
+    .evaluateAll((labels) => labels.map((label) => label.getBoundingClientRect().toJSON() as DOMRect));
+  expect(boxes.length).toBeGreaterThan(1);
+  expect(boxes.filter(({ left }, i) => left <= (boxes[i - 1]?.right ?? 0))).toEqual([]);
+});
+
+test('failures come first, and the timeline tells of them', async () => {
+  const { page } = await open('many', { viewport: { width: 1280, height: 800 } });
+  expect(await page.locator('h2').first().innerText()).toBe('Failed');
+  expect(await page.locator('.failure', { hasText: 'last words' }).innerText()).toMatch(
+    /^at .*\.mjs:\d+:\d+, 1 attempt/m,
+  );
+  await page.locator('figure rect[fill="var(--failed)"]').first().hover({ force: true });
+  expect(await page.locator('.tip:visible').innerText()).toMatch(/^\d tasks? failed after /);
+});
+
 test('the report of a run without tasks says so', async () => {
   const pool = openPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), { size: 1 });
   report(pool, join(HOME, 'none.html'));
@@ -121,6 +140,6 @@ describe.each(Object.keys(PAGES))('the report of a run with %s tasks', (name) =>
     expect(text).toContain('exited with code 3');
     expect(await page.locator('main b b, main i').count()).toBe(0);
     const file = readFileSync(join(HOME, `${name}.html`), 'utf8');
-    expect(file.length).toBeLessThan(600_000);
+    expect(file.length).toBeLessThan(300_000);
   });
 });

@@ -114,9 +114,8 @@ describe('the package', () => {
     expect(packed.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);
   });
 
-  test.each(['threads', 'rxjs', 'tslib', 'log-update', '@observablehq/plot'])(
-    'has the licence of %s, which is in its bundles',
-    (name) => expect(readInstalled('dist/LICENSES.txt')).toMatch(new RegExp(`^${name} \\d`, 'm')),
+  test.each(['threads', 'rxjs', 'tslib', 'log-update'])('has the licence of %s, which is in its bundles', (name) =>
+    expect(readInstalled('dist/LICENSES.txt')).toMatch(new RegExp(`^${name} \\d`, 'm')),
   );
 
   test('runs nothing when it is installed, and npm has nothing to say about it', async () => {

@@ -29,6 +29,8 @@ function observed(): { observer: AttemptObserver; runs: Run[] } {
   return { observer, runs };
 }
 
+/** A task with 0 was never handed to a worker. */
+const AT_START = 0.001;
 const tasks = (leasedAt: number, count: number): Task[] => Array.from({ length: count }, () => ({ leasedAt }) as Task);
 const pass = (ms: number): void => void vi.advanceTimersByTime(ms);
 const loss = { reason: 'exited', exitCode: 1, cause: undefined };
@@ -38,7 +40,7 @@ describe('when attempts have run', () => {
     const { observer, runs } = observed();
     observer.workerReady(1);
     pass(100);
-    observer.done(1, tasks(0, 2), [10, 20], performance.now());
+    observer.done(1, tasks(AT_START, 2), [10, 20], performance.now());
     expect(runs[0]?.attempts).toEqual([
       { lane: 0, from: 70, to: 80, end: 'done' },
       { lane: 0, from: 80, to: 100, end: 'done' },
@@ -63,7 +65,7 @@ describe('when attempts have run', () => {
     observer.workerReady(1);
     observer.workerReady(2);
     pass(3);
-    observer.started(1, tasks(0, 1));
+    observer.started(1, tasks(AT_START, 1));
     pass(7);
     observer.workerLost(1, loss);
     observer.workerLost(2, loss);
@@ -87,7 +89,7 @@ describe('when attempts have run', () => {
     const { observer, runs } = observed();
     for (let worker = 1; worker <= 10_000; worker++) {
       observer.workerReady(worker);
-      observer.done(worker, tasks(0, 1), 0, 0);
+      observer.done(worker, tasks(AT_START, 1), 0, 0);
       observer.workerStopped(worker - 1);
     }
     expect(Math.max(...(runs[0]?.attempts ?? []).map(({ lane }) => lane))).toBe(1);
@@ -100,7 +102,7 @@ describe('when attempts have run', () => {
     pass(1_000);
     observer.opened();
     pass(5);
-    observer.done(9, tasks(0, 1), 5, performance.now());
+    observer.done(9, tasks(AT_START, 1), 5, performance.now());
     observer.end('running');
     observer.end('running');
     expect(runs.map(({ phase }) => phase)).toEqual(['stopped', 'running']);

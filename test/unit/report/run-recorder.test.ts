@@ -40,7 +40,7 @@ describe('what is kept of a run', () => {
     expect({ done, failed, lanes }).toEqual({ done: 2, failed: 1, lanes: 2 });
     expect(bars.map(({ from }) => from)).toEqual([12, 0, 2]);
     expect(slowest[0]).toMatchObject({ lane: 1, from: 2, to: 22, task: '{ id: 7 }' });
-    expect(failures).toEqual([{ task: '12', error: 'Error: no', attempts: 2, ms: 3, printed: ['last words'] }]);
+    expect(failures).toMatchObject([{ task: '12', error: 'Error: no', attempts: 2, ms: 3, printed: ['last words'] }]);
   });
 
   it('does not grow with the number of tasks', () => {
@@ -61,6 +61,9 @@ describe('what is kept of a run', () => {
     expect(sum(record.doneByTime)).toBe(50_000);
     expect(sum(record.failedByTime)).toBe(5_000);
     expect(sum(record.durations.map(([, count]) => count))).toBe(55_000);
+    // Short as they are, the first failures are in the timeline.
+    expect(record.failedBars.slice(0, 2)).toMatchObject([{ from: 0 }, { from: 10 }]);
+    expect(sum(record.deadByTime)).toBe(5_000);
     // The slowest of all are there, the slowest first.
     expect(record.slowest.map(({ from }) => from)).toEqual(Array.from({ length: 20 }, (_, i) => 49_900 - 100 * i));
   });

@@ -5,6 +5,7 @@ import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { originalError } from '../../../base/errors/original-error.js';
 import { type JournalContent, readJournal } from '../../journal/read-journal.js';
+import { withPlace } from '../../monitor/report/error-place.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
 import type { Output } from '../exec/launchers.js';
@@ -110,8 +111,9 @@ async function summary(file: string): Promise<string[]> {
   lines.push('', 'failed:');
   for await (const { status, task, history, attempts } of readJournal(file)) {
     if (status !== 'failed') continue;
-    const error = describeThrown(originalError(history.at(-1)?.error));
-    lines.push(`  ${taskLine(task)}: ${error} (${count(attempts, { one: 'attempt', many: 'attempts' })})`);
+    const error = history.at(-1)?.error;
+    const tried = count(attempts, { one: 'attempt', many: 'attempts' });
+    lines.push(`  ${taskLine(task)}: ${withPlace(`${describeThrown(originalError(error))} (${tried})`, error)}`);
     if (lines.length === 6 + MOST_NAMED) break;
   }
   if (failed > MOST_NAMED) lines.push(`  and ${number(failed - MOST_NAMED)} more: see --failed`);

@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { closeSync, fstatSync, ftruncateSync, openSync, realpathSync, statSync, unlinkSync } from 'node:fs';
 import type { DeadLetter } from '../../../base/contract/outcome.js';
+import { withPlace } from '../../monitor/report/error-place.js';
 import { UsageError } from '../command-line.js';
 import { type RawText, rawBytes } from '../exec/raw-text.js';
 import { STDIN } from './input-files.js';
@@ -96,7 +97,8 @@ export class Failures {
     // The last lines of a command are printed already.
     if (this.separator !== undefined)
       this.screen.messages.line(`rearguard run: ${short(what)}: ${message.split('\n')[0]}`);
-    else if (this.count <= MOST_NAMED) this.screen.messages.line(`rearguard run: ${short(what)}: ${name}: ${message}`);
+    else if (this.count <= MOST_NAMED)
+      this.screen.messages.line(`rearguard run: ${short(what)}: ${withPlace(`${name}: ${message}`, error)}`);
     this.keep(record, task);
     return this.withOutcomes ? this.screen.results.line(record) : undefined;
   }

@@ -9,12 +9,14 @@ import { fileJournal } from '../../journal/file-journal.js';
 import { readJournal } from '../../journal/read-journal.js';
 import { UsageError } from '../command-line.js';
 import { CommandSolver } from '../exec/command-solver.js';
+import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
 import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
 import { jsonLine, plainLine } from './json-line.js';
 import type { RunArguments } from './run-arguments.js';
 import { checkDistinct, hasContent, openResults, removeNotes } from './run-files.js';
 import { RunScreen } from './run-screen.js';
+import { titleOf } from './run-title.js';
 import { taskIdentity } from './task-identity.js';
 import { fieldOf, TaskReader } from './task-reader.js';
 
@@ -40,6 +42,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
   process.stdout.on('error', (error) => closed.abort(error));
   // Without stderr there is nobody to tell.
   process.stderr.on('error', () => undefined);
+  const earlier = await tellEarlier(given, screen);
 
   const textOf = (task: unknown, result: unknown): string | Uint8Array => {
     if (outcomes) return jsonLine({ task, result });
@@ -53,9 +56,11 @@ export async function runTasks(given: RunArguments): Promise<void> {
     ...journaled,
     scheduler: () =>
       new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
-    // What is left of a resumed run is not known before its end.
+    // With --output, what earlier runs have done is delivered again.
     total:
-      (screen.showsProgress || given.board) && !given.journal?.resume ? countLines(files, given.separator) : undefined,
+      screen.showsProgress || given.board
+        ? leftOf(countLines(files, given.separator), given.output === undefined ? earlier : undefined)
+        : undefined,
     // What workers print must not come between the results.
     logs: 'capture',
     signal: closed.signal,
@@ -87,7 +92,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
   drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   pool$.logs$.subscribe(({ host, text }) => screen.messages.line(host === undefined ? text : `${host}: ${text}`));
   await showBoard(pool$, given, screen);
-  await writeAbout(pool$, given);
+  await writeAbout(pool$, given, earlier);
   screen.watch(pool$);
   const interrupted$ = pool$.status$.pipe(
     // A signal has set the exit code before.
@@ -102,7 +107,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     file?.finish?.();
     failures.finish();
     removeNotes(given);
-    if (failures.count > 0 || (await hasOldFailures(given, screen))) process.exitCode ??= 1;
+    if (failures.count > 0 || (await hasOldFailures(given, screen, earlier))) process.exitCode ??= 1;
   } catch (error) {
     onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
   } finally {
@@ -134,10 +139,12 @@ async function showBoard(pool: WorkerPool<unknown>, { board, worker }: RunArgume
 }
 
 /** @throws UsageError: a file cannot be written */
-async function writeAbout(pool: WorkerPool<unknown>, { report, trace }: RunArguments): Promise<void> {
+async function writeAbout(pool: WorkerPool<unknown>, given: RunArguments, earlier?: Earlier): Promise<void> {
+  const { report, trace } = given;
+  const about = { ...titleOf(given), earlier };
   let option = 'report';
   try {
-    if (report !== undefined) (await import('../../monitor/report/report.js')).report(pool, report);
+    if (report !== undefined) (await import('../../monitor/report/report.js')).report(pool, report, about);
     option = 'trace';
     if (trace !== undefined) (await import('../../monitor/report/trace.js')).trace(pool, trace);
   } catch (error) {
@@ -162,9 +169,9 @@ function journalOptions({ journal, id, output }: RunArguments): Pick<SolveOption
 }
 
 /** Whether tasks have failed before a resumed run, which has not solved them again. */
-async function hasOldFailures({ journal }: RunArguments, screen: RunScreen): Promise<boolean> {
+async function hasOldFailures({ journal }: RunArguments, screen: RunScreen, earlier?: Earlier): Promise<boolean> {
   if (!journal?.resume || journal.retryFailed) return false;
-  const { failed } = await readJournal(journal.file).summary();
+  const { failed } = earlier ?? (await readJournal(journal.file).summary());
   if (failed === 0) return false;
   const tasks = `${failed.toLocaleString('en-US')} ${failed === 1 ? 'task' : 'tasks'}`;
   screen.messages.line(`rearguard run: ${tasks} failed in earlier runs: --retry-failed solves them again`);

@@ -21,6 +21,10 @@ export interface Attempt {
 /** What happens in a run, in the order in which the pool learns of it. */
 export interface RunEvents {
   attempt(attempt: Attempt): void;
+  /** Tasks are done without an attempt in this run: a journal had their results, or a task with the same id. */
+  reused?(count: number): void;
+  /** A task has failed without an attempt in this run: a journal had its error, or a policy has refused it. */
+  failedWithoutAttempt?(task: Task, failure: FailedAttempt, at: number): void;
   /** A worker was lost. `from`: since when it was busy with tasks that have no attempt here, as they run again; `at` if it was idle. */
   lost(lane: number, from: number, at: number, reason: string): void;
   cancelled(count: number): void;
@@ -30,6 +34,9 @@ export interface RunEvents {
 
 /** Two attempts that overlap by less were one after the other: their results only arrived late. */
 const JITTER_MS = 5;
+
+/** Whether a worker of this run has made the outcome. A stored failure names a worker of an earlier run. */
+const isAttempted = (worker: WorkerId, task: Task | undefined): boolean => worker !== 0 && task?.leasedAt !== 0;
 
 /**
  * Finds out when each attempt has run, and calls `begin` for each run. The pool knows only how long an attempt took and
@@ -67,6 +74,7 @@ export class AttemptObserver implements Observer {
   }
 
   done(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number, host?: string): void {
+    if (!isAttempted(worker, tasks[0])) return this.run().reused?.(tasks.length);
     const { attempt } = this.run();
     const lane = this.lanes.of(worker);
     const time = typeof times === 'number' ? () => times : (i: number) => times[i] ?? 0;
@@ -89,11 +97,12 @@ export class AttemptObserver implements Observer {
   }
 
   failed(task: Task, last: FailedAttempt): void {
-    this.unsuccessful('failed', task, last);
+    if (isAttempted(last.workerId, task)) this.unsuccessful('failed', task, last);
+    else this.run().failedWithoutAttempt?.(task, last, this.now());
   }
 
   retried(task: Task, last: FailedAttempt): void {
-    this.unsuccessful('retried', task, last);
+    if (isAttempted(last.workerId, task)) this.unsuccessful('retried', task, last);
   }
 
   cancelled(tasks: readonly Task[]): void {
@@ -149,7 +158,6 @@ export class AttemptObserver implements Observer {
 
   private settled(lane: number, tasks: readonly Task[]): void {
     const hand = this.inHand[lane];
-    // A duplicate has the outcome of another task: the worker never had it.
-    if (hand && tasks[0]?.leasedAt !== 0) hand.count = Math.max(0, hand.count - tasks.length);
+    if (hand) hand.count = Math.max(0, hand.count - tasks.length);
   }
 }

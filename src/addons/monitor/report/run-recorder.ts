@@ -1,13 +1,18 @@
 import { Heap } from '../../../base/collections/heap.js';
+import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Phase } from '../../../base/contract/pool-status.js';
+import type { Task } from '../../../base/contract/task.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';
 import type { Attempt, AttemptEnd, RunEvents } from './attempt-observer.js';
+import { errorPlace } from './error-place.js';
 import { taskText, truncated } from './task-text.js';
 import { TimeSeries } from './time-series.js';
 
 /** Attempts that the timeline shows one by one: the longest. */
 const MOST_BARS = 1_000;
+/** Failed attempts that it shows however short they were: the first. */
+const MOST_FAILED_BARS = 200;
 const MOST_SLOWEST = 20;
 const MOST_FAILURES = 100;
 const MOST_LOSSES = 200;
@@ -24,16 +29,22 @@ export interface RunRecord {
   readonly done: number;
   readonly failed: number;
   readonly retried: number;
+  /** Tasks whose result was there already. They are not among `done`. */
+  readonly reused: number;
   readonly cancelled: number;
   readonly lost: number;
   readonly bucketMs: number;
   /** For each bucket of time, the tasks that were done, and the attempts that failed. */
   readonly doneByTime: readonly number[];
   readonly failedByTime: readonly number[];
+  /** For each bucket of time, the tasks that failed for good. */
+  readonly deadByTime: readonly number[];
   /** For each lane, how long it was busy in each bucket of time. */
   readonly busyByTime: readonly (readonly number[])[];
   /** The longest attempts, and all if there are few. */
   readonly bars: readonly Bar[];
+  /** The first attempts that failed, unless they are among `bars`. */
+  readonly failedBars: readonly Bar[];
   readonly losses: readonly Loss[];
   /** How many attempts took from 2^(step/4) to 2^((step+1)/4) ms, by step. */
   readonly durations: readonly (readonly [step: number, count: number])[];
@@ -63,6 +74,8 @@ export interface Failure {
   readonly task: string;
   readonly host?: string | undefined;
   readonly error: string;
+  /** Where the error was made: `FILE:LINE:COLUMN`. */
+  readonly place?: string | undefined;
   readonly attempts: number;
   readonly ms: number;
   /** What the last attempt printed at its end. */
@@ -79,9 +92,11 @@ export class RunRecorder implements RunEvents {
   );
   private readonly durations = new Map<number, number>();
   private readonly failures: Failure[] = [];
+  private readonly failedBars: Bar[] = [];
   private readonly losses: Loss[] = [];
   private readonly save: (record: RunRecord) => void;
   private readonly counts: Record<AttemptEnd, number> = { done: 0, failed: 0, retried: 0 };
+  private reusedCount = 0;
   private cancelledCount = 0;
   private lostCount = 0;
   private lanes = 0;
@@ -94,26 +109,27 @@ export class RunRecorder implements RunEvents {
   // A property, because the observer calls it for each task without this object.
   readonly attempt = (attempt: Attempt): void => {
     const { lane, from, to, end, task, failure } = attempt;
-    this.counts[end]++;
+    if (end === 'failed') this.failed(task, failure, to, attempt.host);
+    else this.counts[end]++;
     this.lanes = Math.max(this.lanes, lane + 1);
     this.series.addTime(`busy ${lane}`, from, to);
     this.series.add(end === 'done' ? 'done' : 'failed', to, 1);
     const step = Math.floor(Math.log2(Math.max(to - from, 0.001)) * STEPS);
     this.durations.set(step, (this.durations.get(step) ?? 0) + 1);
-    this.keepLongest(attempt);
-    if (end !== 'failed' || this.failures.length >= MOST_FAILURES) return;
-    this.failures.push({
-      task: taskText(task.value),
-      host: attempt.host,
-      error: truncated(describeThrown(originalError(failure?.error))),
-      attempts: failure?.attempt ?? 1,
-      ms: to - from,
-      printed: (failure?.logs ?? []).map(({ text }) => truncated(text)),
-    });
+    this.keepBar(attempt);
   };
+
+  reused(count: number): void {
+    this.reusedCount += count;
+  }
+
+  failedWithoutAttempt(task: Task, failure: FailedAttempt, at: number): void {
+    this.failed(task, failure, at, failure.host);
+  }
 
   lost(lane: number, from: number, at: number, reason: string): void {
     this.lostCount++;
+    this.lanes = Math.max(this.lanes, lane + 1);
     if (this.losses.length < MOST_LOSSES) this.losses.push({ lane, from, at, reason: truncated(reason) });
   }
 
@@ -129,13 +145,16 @@ export class RunRecorder implements RunEvents {
       ms: at,
       lanes: this.lanes,
       ...this.counts,
+      reused: this.reusedCount,
       cancelled: this.cancelledCount,
       lost: this.lostCount,
       doneByTime: this.series.upTo('done', at),
       failedByTime: this.series.upTo('failed', at),
+      deadByTime: this.series.upTo('dead', at),
       busyByTime: Array.from({ length: this.lanes }, (_, lane) => this.series.upTo(`busy ${lane}`, at)),
       bucketMs: this.series.bucketMs,
       bars,
+      failedBars: this.failedBars.filter((bar) => !bars.includes(bar)),
       losses: this.losses,
       durations: [...this.durations].sort(([a], [b]) => a - b),
       slowest: bars.slice(-MOST_SLOWEST).reverse(),
@@ -143,10 +162,30 @@ export class RunRecorder implements RunEvents {
     });
   }
 
-  private keepLongest({ lane, from, to, end, task, host }: Attempt): void {
+  private failed(task: Task, failure: FailedAttempt | undefined, at: number, host: string | undefined): void {
+    this.counts.failed++;
+    this.series.add('dead', at, 1);
+    if (this.failures.length >= MOST_FAILURES) return;
+    this.failures.push({
+      task: taskText(task.value),
+      host,
+      error: truncated(describeThrown(originalError(failure?.error))),
+      place: errorPlace(failure?.error),
+      attempts: failure?.attempt ?? 1,
+      ms: failure?.ranMs ?? 0,
+      printed: (failure?.logs ?? []).map(({ text }) => truncated(text)),
+    });
+  }
+
+  private keepBar({ lane, from, to, end, task, host }: Attempt): void {
     const shortest = this.bars.size < MOST_BARS ? undefined : this.bars.peek();
-    if (shortest && shortest.to - shortest.from >= to - from) return;
+    const isLong = !shortest || shortest.to - shortest.from < to - from;
+    const isEarlyFailure = end !== 'done' && this.failedBars.length < MOST_FAILED_BARS;
+    if (!isLong && !isEarlyFailure) return;
+    const bar = { lane, from, to, end, host, task: taskText(task.value) };
+    if (isEarlyFailure) this.failedBars.push(bar);
+    if (!isLong) return;
     if (shortest) this.bars.pop();
-    this.bars.push({ lane, from, to, end, host, task: taskText(task.value) });
+    this.bars.push(bar);
   }
 }

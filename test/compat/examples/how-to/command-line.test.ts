@@ -8,7 +8,7 @@ test('tasks that have failed are corrected with jq and solved again', async () =
   const home = newProject(join(ROOT, 'docs/snippets/how-to/command'));
   const { code, stdout, stderr } = await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect({ code, stdout }).toEqual({ code: 0, stdout: '' });
-  expect(stderr).toMatch(/^rearguard run: .*RangeError: order 2 has a negative amount\n$/);
+  expect(stderr).toMatch(/^rearguard run: .*RangeError: order 2 has a negative amount \(tax\.worker\.js:4:\d+\)\n$/);
   const results = readFileSync(join(home, 'results.ndjson'), 'utf8').trim().split('\n');
   expect(results.sort()).toEqual(['{"id":1,"gross":120}', '{"id":2,"gross":6}', '{"id":3,"gross":48}']);
 });

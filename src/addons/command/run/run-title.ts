@@ -1,0 +1,15 @@
+import { fileURLToPath } from 'node:url';
+import { shortPath } from '../../monitor/report/error-place.js';
+import { STDIN } from './input-files.js';
+import type { RunArguments } from './run-arguments.js';
+
+/** Names the job and its input, for a report. A report is passed around, so it has no address of a server and no login. */
+export function titleOf({ worker, files, options: { solver } }: RunArguments): { job: string; input: string } {
+  const name = worker instanceof URL ? fileName(worker) : 'words' in worker ? worker.text : `${worker.name} on hosts`;
+  return {
+    job: solver === undefined ? name : `${name}, solver ${solver}`,
+    input: files.map((file) => (file === STDIN ? 'standard input' : file)).join(', '),
+  };
+}
+
+const fileName = (url: URL): string => (url.protocol === 'file:' ? shortPath(fileURLToPath(url)) : url.href);

@@ -1,0 +1,57 @@
+import { isAbsolute, relative } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { TaskError } from '../../../base/errors/error-classes.js';
+
+/** `at name (FILE:3:14)` or `at FILE:3:14`, where FILE is a path or a file URL. Not so the frames of Node and of `eval`. */
+const FRAME = /^\s+at (?:async )?(?:(?!eval )[^(]* \()?((?:file:\/\/|\/|[a-z]:\\|\\\\).*?)(:\d+:\d+)\)?$/i;
+/** Causes may form a circle. */
+const MOST_CAUSES = 8;
+
+/**
+ * Tells where the error of a failed task was made, as `FILE:LINE:COLUMN`: the innermost call in the user's code, or else
+ * in a package. Undefined if no stack has one, as after a time limit.
+ */
+export function errorPlace(error: unknown): string | undefined {
+  const places: string[] = [];
+  for (let each = error, depth = 0; each instanceof Error && depth < MOST_CAUSES; each = each.cause, depth++) {
+    // The pool has made it, on the main thread.
+    if (!(each instanceof TaskError)) places.push(...placesOf(each));
+  }
+  return places.find((place) => !/(^|[\\/])node_modules[\\/]/.test(place)) ?? places[0];
+}
+
+function placesOf({ stack, message }: Error): string[] {
+  // A message may quote the stack of another program.
+  const lines = String(stack).replace(String(message), '').split('\n');
+  // A linked package is not in node_modules.
+  const ownFolder = /^.*\/dist\/(?=node\/chunks\/)/.exec(import.meta.url)?.[0];
+  return lines.flatMap((line) => {
+    const [, file, position] = FRAME.exec(line) ?? [];
+    if (file === undefined || /node_modules[\\/]rearguard[\\/]/.test(file)) return [];
+    const path = pathOf(file);
+    if (ownFolder && path.startsWith(pathOf(ownFolder))) return [];
+    return [`${shortPath(path)}${position}`];
+  });
+}
+
+function pathOf(file: string): string {
+  try {
+    return fileURLToPath(file);
+  } catch {
+    // It is a path, or a URL of a host with another operating system.
+    return file;
+  }
+}
+
+/** A path from the working directory, if it lies below it. */
+export function shortPath(path: string): string {
+  const fromHere = isAbsolute(path) ? relative(process.cwd(), path) : path;
+  return fromHere.startsWith('..') ? path : fromHere;
+}
+
+/** Adds the place of an error to the first line of a text about it. */
+export function withPlace(text: string, error: unknown): string {
+  const place = errorPlace(error);
+  return place === undefined ? text : text.replace(/$/m, () => ` (${place})`);
+}
