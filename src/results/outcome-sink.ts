@@ -25,10 +25,7 @@ export function outcomeSink(output: PushOutput, inContext: InContext): ResultSin
     // Workers are told that each task has one result, so no parts arrive.
     parts: (_worker, _task, values) => values.length,
     ended: () => undefined,
-    fail(task, last, taken) {
-      emit([failedOutcome(task, last)]);
-      if (!muted && !output.closed) taken?.();
-    },
+    fail: (task, last) => void emit([failedOutcome(task, last)]),
     cancel: (tasks, reason) => void emit(tasks.map((task) => cancelledOutcome(task, reason))),
     over: () => output.events.drained(),
     mute() {

@@ -1,4 +1,5 @@
 import { ArrayQueue } from '../base/collections/array-queue.js';
+import { dropHeld } from '../base/interop/held.js';
 import type { PullingConsumer, SinkEvents, ValueOutput } from './result-sink.js';
 
 /** While more results wait, taken results are reported in groups: the capacity divided by this, up to `MAX_GROUP`. */
@@ -40,10 +41,12 @@ export function pullBuffer(
       else report();
       return value;
     },
+    clear: () => buffer.takeUpTo(Infinity).forEach(dropHeld),
   });
   return {
     closed: false,
     emit(value) {
+      if (consumer.skips?.(value)) return 1;
       buffer.push(value);
       arriving = true;
       taken = 0;

@@ -82,13 +82,19 @@ export interface PullingConsumer {
   attach(buffer: ResultBuffer): void;
   /** One more result is in the buffer. */
   arrived(): void;
+  /** Whether it has no use for a result, which then counts as taken. */
+  skips?(value: unknown): boolean;
 }
 
 /** Results that wait to be taken. */
 export interface ResultBuffer {
   readonly size: number;
+  /** Its results are `Held`. Without this, some may be. */
+  readonly holds?: boolean;
   /** Takes the result that has waited longest. The buffer must not be empty. */
   take(): unknown;
+  /** Drops all results, because the consumer has left. */
+  clear(): void;
 }
 
 /** Passes values to the consumer: the last step of a result. */

@@ -3,6 +3,7 @@ import { warn } from '#platform';
 import { ArrayQueue } from '../base/collections/array-queue.js';
 import type { Overflow, SourceSink, Stage } from '../base/contract/source.js';
 import { OverflowError } from '../base/errors/error-classes.js';
+import { dropHeld } from '../base/interop/held.js';
 import { emittingOutlet, Inlet } from '../base/interop/pause.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
 import { rxjsClock } from '../platform/clocks.js';
@@ -104,7 +105,7 @@ export class OverflowBuffer<T> {
     // While an array is being delivered, values wait although there are credits for them. They count against no limit.
     if (this.missing <= 0 && !this.makeRoom(value)) return;
     this.sink.handovers?.handed(value);
-    this.waiting.push(value);
+    this.waiting.push(this.inlet.hold(value) as T);
     if (this.inlet.isFull || -this.missing >= this.highMark || this.isLarge(1)) this.fill();
     if (this.credits > 0 && !this.isCollecting) this.flushWithBatch(value);
   }
@@ -135,11 +136,14 @@ export class OverflowBuffer<T> {
     this.closed = true;
     this.pusher.stop();
     this.drop(this.waiting.takeUpTo(Infinity));
+    this.inlet.settle(false);
     this.release();
   }
 
   private endWith(ending: Ending): void {
     this.ending ??= ending;
+    // Before the end is passed on: a journal must be free by then.
+    this.inlet.settle(this.ending.kind === 'end');
     this.flush();
     this.release();
   }
@@ -194,7 +198,8 @@ export class OverflowBuffer<T> {
 
   private drop(values: readonly T[]): void {
     this.dropped += values.length;
-    if (values.length > 0) this.pusher.stage?.drop?.(values);
+    const bare = values.map(dropHeld);
+    if (bare.length > 0) this.pusher.stage?.drop?.(bare);
   }
 
   /** Subtracts the mean size of so many values, which have left or got credits. */

@@ -3,6 +3,7 @@ import { warn } from '#platform';
 import { ArrayQueue } from '../base/collections/array-queue.js';
 import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../base/contract/source.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
+import { dropHeld, emitHeld } from '../base/interop/held.js';
 import type { Outlet } from '../base/interop/pause.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { eventLoop, eventLoopOf } from '../platform/event-loop.js';
@@ -19,6 +20,7 @@ const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yi
 /** Emits the values of a source while an outlet is not paused. It takes a value only when it can emit it. */
 export class PausableEmitter<T> implements SourceSink<T>, Stage {
   readonly outlet: Outlet;
+  readonly holds = true;
   private readonly observer: Observer<T>;
   private readonly inContext: InContext;
   private readonly onDropped: ((value: T) => void) | undefined;
@@ -55,7 +57,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
 
   drop(values: readonly unknown[]): void {
     try {
-      for (const value of values) this.onDropped?.(value as T);
+      for (const value of values.map(dropHeld)) this.onDropped?.(value as T);
     } catch (error) {
       warn(`onDropped threw ${describeThrown(error)}`);
     }
@@ -128,7 +130,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
     const page = source?.isPaged || source?.watch ? PAGE : 1;
     while (this.phase === 'started' && !outlet.isPaused) {
       if (values.size > 0) {
-        this.observer.next(values.take());
+        emitHeld(values.take(), outlet, this.observer);
         outlet.emitted();
         // An endless source must not keep timers and workers from being heard.
         if (!(source instanceof OverflowBuffer) && this.slice.count()) this.requestLater(page);

@@ -14,7 +14,7 @@ const counts$ = workerPool({
   size: 1,
   journal: fileJournal(join(folder, 'words.journal')),
   id: (text) => text,
-  // Save results here, not behind the pool: a call that a kill interrupts is made again.
+  // Save results here: a call that a kill interrupts is made again.
   processResult(count, text) {
     appendFileSync(join(folder, 'counts.txt'), `${count} ${text}\n`);
     return count;

@@ -2,7 +2,6 @@ import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
 import type { CheckedSolveOptions, KeptStream, StreamJournal } from '../../pool/extension.js';
-import { refuseBrokerOptions } from './broker-options.js';
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
 import { DISK, type Disk, JournalFile } from './journal-file.js';
@@ -25,7 +24,7 @@ export interface FileJournalOptions {
   readonly replay?: 'none' | 'results' | undefined;
   /**
    * Whether tasks that have failed are executed again: those that went to `deadLetters`, or were among the `outcomes`.
-   * Their old records are removed. Default false.
+   * With `onOutcome` or `payload`, so is one that comes again in the same run. Their old records are removed. Default false.
    */
   readonly retryFailed?: boolean | undefined;
   /**
@@ -36,7 +35,8 @@ export interface FileJournalOptions {
   readonly syncMs?: number | 'always' | undefined;
   /**
    * What happens when the scheduler gives the same `id` twice in one run, as `SCAN` of Redis may: `error` ends the run
-   * with a `JournalError`, and `skip` passes over the second task. Default `error`.
+   * with a `JournalError`, and `skip` passes over the second task. It does not apply with `onOutcome` or `payload`.
+   * Default `error`.
    */
   readonly repeatedIds?: 'error' | 'skip' | undefined;
   /**
@@ -83,9 +83,10 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * Give it to the option `journal` of `workerPool`, `pool.solve` and its kind, and start the program again with the same
  * path.
  *
- * **Save results in `processResult`** Without it, a result counts as taken as soon as `next` returns. If you save it after
- * the pool, in a later stage of the pipe, a kill can lose it: the next run does not deliver it again, unless `replay` is
- * `results`.
+ * **Taken** The next run delivers each result again that the consumer was not done with. A loop is done when it asks for
+ * the next, so the result at a `break` or a throw comes again. `mapAsync` is done when its call is. A plain subscriber and
+ * another pool are done when they have got it, and a Node or web stream when it reads on: if it buffers results, save
+ * them in `processResult`. The file stays locked until the consumer is done or has left.
  *
  * **Guarantees** The outcome of a task is in the file before you get its result, so the task is never executed again. Tasks
  * without an outcome are executed again. Each task has one record, whatever was killed when.
@@ -100,8 +101,10 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * from 1 s on, each twice as long as the last run lived. It is blamed only if the end of the process moves with its
  * start, so kills from outside do not count, unless they wait for that task. `retryFailed` runs it again.
  *
- * **Not for a broker** A task that is done is passed over without a call, so a message that is delivered again would never
- * be acknowledged. A stream with `payload` or `onOutcome` is refused.
+ * **Brokers** With `onOutcome` or `payload`, no task is passed over. One whose `id` has an outcome, of this run or an
+ * earlier one, gets it without being executed, so `onOutcome` can acknowledge each delivery. If the outcome was taken
+ * before, only `onOutcome` gets it. Outcomes whose task does not come again are not delivered. A task has one result,
+ * and only its payload is stored.
  *
  * **Cancellation** Tasks that were cancelled, or given up by `drain()`, have no outcome: the next run executes them.
  *
@@ -167,13 +170,16 @@ function compact({ path, disk }: JournalSettings): Promise<void> {
 
 /** @throws OptionError: the tasks of the stream could not be found again, or not be written down */
 function checkStream({ scheduler, options }: KeptStream): void {
-  const { id, transferTask, overflow } = options as CheckedSolveOptions<unknown, unknown>;
-  refuseBrokerOptions(options, 'a journal', 'Leave the journal out');
+  const { id, transferTask, overflow, onOutcome, payload } = options as CheckedSolveOptions<unknown, unknown>;
   if (transferTask) {
     const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';
     throw new OptionError('transferTask', transferTask, `transferTask cannot be combined with a journal: ${why}`);
   }
   if (id) return;
+  if (onOutcome ?? payload) {
+    const message = `a journal beside ${onOutcome ? 'onOutcome' : 'payload'} must know a message that comes again`;
+    throw new OptionError('id', id, `${message}: give the option id, which names it: id: (message) => message.id`);
+  }
   const advice =
     'give the option id, which names a task: id: (task) => task.path. Or make scheduler a function (from) => … that makes the tasks from that number on';
   // Functions that ignore the number are the reason to look at the length.

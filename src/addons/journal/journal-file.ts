@@ -190,22 +190,14 @@ export class JournalFile {
     this.sync();
   }
 
-  /** Waits until the disk has everything, writes a last line, and closes the file. */
-  close(lastLine: () => string, done: () => void): void {
-    this.whenSynced = () => {
-      clearTimeout(this.timer);
-      try {
-        this.write(lastLine());
-      } catch {
-        // Without this line, the consumer gets some results again.
-      }
-      this.disk.closeSync(this.file);
-      done();
-    };
+  /** Waits until the disk has everything. Only `write` and `abandon` may follow. */
+  flush(done: () => void): void {
+    this.whenSynced = done;
     if (!this.isSyncing) this.sync();
   }
 
-  private write(text: string | Uint8Array): void {
+  /** Appends whole lines that a power loss may take. @throws JournalError */
+  write(text: string | Uint8Array): void {
     const bytes = typeof text === 'string' ? Buffer.from(text) : text;
     const { length } = bytes;
     this.lock.check();

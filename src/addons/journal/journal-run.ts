@@ -14,6 +14,7 @@ import type {
 import { atExit } from './at-exit.js';
 import { CrashFile } from './crashes/crash-file.js';
 import { CrashWatch } from './crashes/crash-watch.js';
+import { OutcomeIndex } from './delivery/outcome-index.js';
 import {
   type Header,
   headerText,
@@ -34,7 +35,7 @@ import { type KnownOutcomes, readOutcomes } from './known-outcomes.js';
 import { realPath } from './real-path.js';
 import { rewrite } from './rewrite-journal.js';
 import { OutcomesByName, restoredFrom, type StoredOutcome, StoredOutcomes } from './stored-outcomes.js';
-import { TakenOutcomes } from './taken-outcomes.js';
+import { Receipt, TakenOutcomes } from './taken-outcomes.js';
 import { TaskNames } from './task-names.js';
 
 export interface JournalSettings {
@@ -53,11 +54,8 @@ const TAKEN_MS = 50;
 /** It takes longer if there is much to write, so that the file does not grow by more than so many characters in that time. */
 const TAKEN_LENGTH = 500;
 
-/**
- * Journals that this process is about to close, and what waits for that: a stream may begin again as soon as its consumer has
- * left.
- */
-const CLOSING = new Map<string, Set<() => void>>();
+/** Runs of this process whose stream is over and whose file is still open. The next run may begin at once, and waits for that. */
+const CLOSING = new Map<string, JournalRun>();
 
 /** One run of a stream whose outcomes are kept in a file. */
 export class JournalRun implements KeptRun, SinkRun, SourceRun {
@@ -67,7 +65,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     () => this.takenChanged(),
     () => this.writeTakenIfDue(),
   );
-  readonly restoredFailures: Map<FailedAttempt, number> = new Map();
+  readonly restoredFailures: Map<FailedAttempt, Receipt> = new Map();
   readonly open: OpenSource<unknown>;
   nextChild = 0;
   /** Without somebody who takes failed tasks, the first one ends the stream, and is executed again by the next run. */
@@ -93,7 +91,12 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   private pool: { readonly dispatcher: Dispatcher; readonly feed: FeedId } | undefined;
   private crashes: CrashFile | undefined;
   private watch: CrashWatch | undefined;
+  /** After the end of the stream: whether the disk has all outcomes yet. */
+  private closing: 'syncing' | 'synced' | undefined;
+  /** Begin the runs that wait for the file. */
+  private readonly successors = new Set<() => void>();
   inOrder: OutcomesByName | undefined;
+  private index: OutcomeIndex | undefined;
 
   constructor(stream: KeptStream, settings: JournalSettings) {
     const { open, options } = stream;
@@ -111,6 +114,10 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     return this.settings.repeatedIds === 'skip';
   }
 
+  get acknowledges(): boolean {
+    return (this.options.onOutcome ?? this.options.payload) !== undefined;
+  }
+
   get isOrdered(): boolean {
     return this.options.ordered;
   }
@@ -121,7 +128,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink {
     this.events = events;
-    this.keepsFailures = target.wanted === 'outcomes' || this.options.deadLetters !== undefined;
+    this.keepsFailures =
+      target.wanted === 'outcomes' || (this.options.deadLetters ?? this.options.onOutcome) !== undefined;
     return new JournalSink(this, make, target, events);
   }
 
@@ -143,11 +151,12 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     }
     const closing = CLOSING.get(this.real);
     if (!closing) return this.beginNow(known, failed);
-    let giveUp = (): void => void closing.delete(next);
+    let giveUp = (): void => void closing.successors.delete(next);
     const next = (): void => {
       giveUp = this.beginNow(known, failed);
     };
-    closing.add(next);
+    closing.successors.add(next);
+    closing.closeIfTaken();
     return () => giveUp();
   }
 
@@ -209,37 +218,44 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   close(done: () => void): void {
     const { file } = this;
+    if (this.closing) return;
     clearTimeout(this.timer);
     this.crashes?.remove();
     this.watch?.leave();
-    const unlock = (): void => {
-      this.stayAtExit?.();
-      this.lock?.release();
-      this.lock = undefined;
-    };
-    this.taken.over();
     if (!file || !this.known) {
-      this.file = undefined;
       // A file that was not read to its end may not be ours: nothing is written.
-      file?.abandon();
-      unlock();
+      this.closeFile();
       return done();
     }
-    // If the process exits before the file is closed, this is the last record.
+    this.closing = 'syncing';
     this.writeTaken();
+    CLOSING.set(this.real, this);
+    file.flush(() => {
+      this.closing = 'synced';
+      this.closeIfTaken();
+      done();
+    });
+  }
+
+  /**
+   * The consumer may be at work long after the end of the stream, and the file stays open for that. A new run does not wait
+   * for it, because it may have stopped without a word.
+   */
+  private closeIfTaken(): void {
+    if (this.closing !== 'synced' || (this.taken.isAtWork && this.successors.size === 0)) return;
+    this.writeTaken();
+    this.closing = undefined;
+    this.closeFile();
+    CLOSING.delete(this.real);
+    for (const begin of this.successors) begin();
+  }
+
+  private closeFile(): void {
+    this.file?.abandon();
     this.file = undefined;
-    const { real } = this;
-    const next = new Set<() => void>();
-    CLOSING.set(real, next);
-    file.close(
-      () => this.takenText(file),
-      () => {
-        unlock();
-        CLOSING.delete(real);
-        done();
-        for (const begin of next) begin();
-      },
-    );
+    this.stayAtExit?.();
+    this.lock?.release();
+    this.lock = undefined;
   }
 
   private openFile(lock: Lock): JournalFile {
@@ -278,6 +294,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     const changed = JSON.stringify(job) === JSON.stringify(before) ? undefined : job;
     file.append(header ? startedText(at, known.torn, changed) : first);
     this.watchCrashes(header?.at ?? at, retried);
+    if (this.acknowledges) this.index = new OutcomeIndex(file);
+    if (this.index) yield* this.index.update();
     return known;
   }
 
@@ -324,14 +342,28 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     }
   }
 
+  outcomeOf(name: string): StoredOutcome | undefined {
+    const found = this.index?.find(name);
+    const isSolvedAgain = found?.record.failure !== undefined && (this.settings.retryFailed || !this.keepsFailures);
+    return isSolvedAgain ? undefined : found;
+  }
+
   announce(outcomes: readonly StoredOutcome[], deliver: (restored: Restored) => void): void {
-    for (const { restored, places } of restoredFrom(outcomes)) {
+    // A message of an earlier run must not be acknowledged: its outcome waits until it comes again.
+    const due = this.acknowledges ? outcomes.filter(({ record, given }) => given ?? record.id === undefined) : outcomes;
+    for (const { restored, places } of restoredFrom(due)) {
       const place = places[0] as number;
+      const wasTaken = !!this.options.onOutcome && this.settings.replay === 'none' && this.taken.has(place);
       const last = restored.history?.at(-1);
       if (last && !this.keepsFailures) continue;
-      if (last) this.restoredFailures.set(last, place);
-      this.restoredBytes = estimateBytes(restored.results) / places.length;
-      this.taken.restoring += places.length;
+      const receipts = last ? [new Receipt(last.error, place)] : (restored.results as readonly Receipt[]);
+      if (last) this.restoredFailures.set(last, receipts[0] as Receipt);
+      for (const receipt of receipts) {
+        receipt.isRestored = true;
+        receipt.wasTaken = wasTaken;
+      }
+      this.restoredBytes = estimateBytes(restored.results) / Math.max(1, receipts.length);
+      this.taken.restoring += receipts.length;
       deliver(restored);
       if (restored.results.length === 0 && !last) this.taken.take(place);
     }
@@ -357,6 +389,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   private takenChanged(): void {
     if (this.restoreMore && !this.isFull) this.restoreMore();
     if (!this.timer) this.writeTakenSoon();
+    this.closeIfTaken();
   }
 
   private writeTakenSoon(): void {
@@ -380,7 +413,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     try {
       const text = this.takenText(file);
       this.takenLength = text.length;
-      file.append(text);
+      if (this.closing) file.write(text);
+      else file.append(text);
     } catch {
       // The next outcome meets the same problem, and reports it.
     }

@@ -1,10 +1,11 @@
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Task, WorkerId } from '../../base/contract/task.js';
 import type { CheckedSolveOptions, MakeSink, ResultConsumer, ResultSink, SinkEvents } from '../../pool/extension.js';
+import { receiptConsumer } from './delivery/receipt-consumer.js';
+import { receiptHooks } from './delivery/receipt-hooks.js';
 import { LineWriter } from './format/line-writer.js';
 import { OutcomeTexts } from './format/outcome-texts.js';
 import { attemptText, failureText } from './format/record-text.js';
-import { processReceipts } from './process-receipts.js';
 import { Receipt, type SeveralResults, type TakenOutcomes } from './taken-outcomes.js';
 import type { TaskNames } from './task-names.js';
 
@@ -13,8 +14,8 @@ export interface SinkRun {
   readonly options: CheckedSolveOptions<unknown, unknown>;
   readonly names: TaskNames;
   readonly taken: TakenOutcomes;
-  /** Failed tasks of earlier runs that are reported again, with the place of their outcome. */
-  readonly restoredFailures: Map<FailedAttempt, number>;
+  /** Failed tasks of earlier runs that are reported again, with the receipt for their error. */
+  readonly restoredFailures: Map<FailedAttempt, Receipt>;
   nextChild: number;
   readonly keepsFailures: boolean;
   /** Appends records. `stored` is called once they are safe. @throws JournalError */
@@ -31,6 +32,8 @@ interface Parts extends SeveralResults {
 /** Stores each outcome in the journal, and then passes it on. */
 export class JournalSink implements ResultSink {
   readonly timed: boolean;
+  readonly drop: ResultSink['drop'];
+  readonly giveUp: ResultSink['giveUp'];
   private readonly run: SinkRun;
   private readonly lines = new LineWriter();
   private readonly texts = new OutcomeTexts();
@@ -38,21 +41,26 @@ export class JournalSink implements ResultSink {
   private readonly events: SinkEvents;
   /** The consumer takes each result at once and in order. */
   private readonly isDirect: boolean;
+  /** Failed tasks are emitted, as results are. */
+  private readonly emitsFailures: boolean;
   /** Child tasks whose parent has no outcome yet, by the id of the parent. */
   private readonly children = new Map<number, readonly Task[]>();
   /** Results of tasks that are not over, by the id of the task. */
   private readonly partsOf = new Map<number, Parts>();
-  /** Number of batches that are not stored yet. */
-  private storing = 0;
+  /** The errors of failed tasks that come again only to be acknowledged. */
+  private readonly takenBefore = new WeakSet<object>();
+  /** Batches that are not stored yet, oldest first. */
+  private readonly storing: (readonly Task[])[] = [];
   private isOver = false;
   private isMuted = false;
+  /** Why it is muted. */
+  private reason: unknown;
 
   constructor(run: SinkRun, make: MakeSink, target: ResultConsumer, events: SinkEvents) {
     const { options } = run;
     this.run = run;
     this.events = events;
-    const processResult = options.processResult && processReceipts(options.processResult);
-    this.inner = make(run.taken.target(target), { ...options, processResult } as typeof options, {
+    this.inner = make(receiptConsumer(target, run.taken), receiptHooks(options, this.takenBefore), {
       consumed: (count) => events.consumed(count),
       waiting: (count) => events.waiting(count),
       fatal: (error) => events.fatal(error),
@@ -60,11 +68,14 @@ export class JournalSink implements ResultSink {
       drained: () => run.close(() => events.drained()),
     });
     this.timed = this.inner.timed;
-    this.isDirect = target.wanted === 'values' && !options.ordered && !processResult;
+    this.drop = this.inner.drop;
+    this.giveUp = this.inner.giveUp;
+    this.emitsFailures = target.wanted === 'outcomes';
+    this.isDirect = target.wanted === 'values' && !options.ordered && !options.processResult && !options.onOutcome;
   }
 
   check(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
-    this.texts.check(task, result, children, isPart);
+    this.texts.check(task, this.storedValue(task), result, children, isPart);
   }
 
   enqueued(parent: Task, tasks: readonly Task[]): void {
@@ -103,11 +114,12 @@ export class JournalSink implements ResultSink {
         receipts?.push(new Receipt(values[count], parts ?? first + count));
       }
     });
+    if (!isWritten) this.inner.cancel(tasks.slice(count), this.reason);
     if (count === 0) return 0;
     const done = isWritten ? tasks : tasks.slice(0, count);
     const ran = isWritten || typeof times === 'number' ? times : times.slice(0, count);
     const results = receipts ?? (isWritten ? values : values.slice(0, count));
-    return this.store(lines.records, count, () => this.inner.deliver(worker, done, results, ran));
+    return this.store(lines.records, count, done, () => this.inner.deliver(worker, done, results, ran));
   }
 
   parts(worker: WorkerId, task: Task, values: readonly unknown[]): number {
@@ -150,7 +162,7 @@ export class JournalSink implements ResultSink {
       lines.add(`,"results":[${parts?.texts.join() ?? ''}]`).finish();
     });
     if (!isWritten) return;
-    this.store(lines.records, 1, () => {
+    this.store(lines.records, 1, [task], () => {
       this.inner.ended(task);
       if (!parts || parts.open === 0) taken.take(place);
       return 0;
@@ -160,21 +172,23 @@ export class JournalSink implements ResultSink {
   fail(task: Task, last: FailedAttempt): void {
     const { taken, names, restoredFailures } = this.run;
     const restored = restoredFailures.get(last);
-    const tell = (place: number): number => {
-      this.inner.fail(task, last, () => taken.take(place));
+    const tell = (receipt: Receipt): number => {
+      if (this.emitsFailures) this.inner.fail(task, { ...last, error: receipt as never });
+      else this.inner.fail(task, last, () => taken.reached(receipt, true));
       return 0;
     };
     if (restored !== undefined) {
       restoredFailures.delete(last);
+      if (restored.wasTaken) this.takenBefore.add(last.error);
       tell(restored);
       return;
     }
     this.partsOf.delete(task.id);
     // The error ends the stream, and nobody has accepted it as the outcome of the task.
     if (!this.run.keepsFailures) {
-      if (this.storing === 0) return this.inner.fail(task, last);
+      if (this.storing.length === 0) return this.inner.fail(task, last);
       // Earlier results wait for the disk. An empty record keeps the error behind them.
-      this.store('', 0, () => {
+      this.store('', 0, [task], () => {
         this.inner.fail(task, last);
         return 0;
       });
@@ -185,9 +199,10 @@ export class JournalSink implements ResultSink {
     lines.clear();
     const isWritten = this.attempt(() => {
       names.write(lines.begin(), task);
-      lines.add(failureText(task.value, last, task.history ?? [last], Date.now())).finish();
+      lines.add(failureText(this.storedValue(task), last, task.history ?? [last], Date.now())).finish();
     });
-    if (isWritten) this.store(lines.records, 1, () => tell(place));
+    if (isWritten) this.store(lines.records, 1, [task], () => tell(new Receipt(last.error, place)));
+    else this.inner.cancel([task], this.reason);
   }
 
   cancel(tasks: readonly Task[], reason: unknown): void {
@@ -203,25 +218,29 @@ export class JournalSink implements ResultSink {
     this.overIfStored();
   }
 
-  mute(keepsEarlier?: boolean): void {
+  mute(keepsEarlier?: boolean, reason?: unknown): void {
     this.isMuted = true;
-    this.inner.mute(keepsEarlier);
+    this.reason ??= reason;
+    this.inner.mute(keepsEarlier, reason);
+    this.overIfStored();
   }
 
   /** Appends records, then passes on their outcomes. Returns how many results the consumer has taken by now. */
-  private store(text: string | Uint8Array, count: number, pass: () => number): number {
+  private store(text: string | Uint8Array, count: number, tasks: readonly Task[], pass: () => number): number {
     const { taken } = this.run;
     const first = taken.count;
     const end = first + count;
     let takenAtOnce = 0;
     let isLater = false;
     let isStored = false;
-    this.storing++;
+    this.storing.push(tasks);
     taken.count = end;
     try {
       this.run.append(text, () => {
         isStored = true;
-        this.storing--;
+        // They were given up.
+        if (this.storing[0] !== tasks) return;
+        this.storing.shift();
         if (isLater) taken.release(first, end);
         const passed = taken.during(first, end, pass);
         if (!isLater) takenAtOnce = passed;
@@ -233,15 +252,29 @@ export class JournalSink implements ResultSink {
       if (!isStored) taken.hold(first, end);
     } catch (error) {
       taken.count = first;
-      this.storing--;
+      this.storing.pop();
       this.events.fatal(error);
+      this.inner.cancel(tasks, error);
     }
     return takenAtOnce;
   }
 
   private overIfStored(): void {
+    if (!this.isOver || (this.storing.length > 0 && !this.isMuted)) return;
+    this.isOver = false;
     // After an error, the rest may never be stored.
-    if (this.isOver && (this.storing === 0 || this.isMuted)) this.inner.over();
+    for (const tasks of this.storing.splice(0)) this.inner.cancel(tasks, this.reason);
+    this.inner.over();
+  }
+
+  /** Returns what is stored of a task. A message of a broker is of no use to a later run, and cannot be written. */
+  private storedValue({ value }: Task): unknown {
+    const { payload } = this.run.options;
+    try {
+      return payload ? payload(value) : value;
+    } catch {
+      return undefined;
+    }
   }
 
   /** Returns the results that a task gave before, if there are any. Its outcome gets this place in the journal. */
@@ -265,7 +298,7 @@ export class JournalSink implements ResultSink {
       for (const child of children) run.names.setChild(child, run.nextChild++);
     }
     if (facts) lines.add(facts);
-    lines.add(',"task":').value(task.value, this.texts);
+    lines.add(',"task":').value(this.storedValue(task), this.texts);
   }
 
   /** Returns false if `write` throws. The stream has then failed. */

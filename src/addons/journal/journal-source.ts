@@ -18,13 +18,17 @@ import type { TaskNames } from './task-names.js';
 
 const SILENCE_MS = 10_000;
 const SILENT =
-  'the journal has passed over tasks that were done, and the scheduler has sent nothing since. If they are messages of a broker, it waits for their acknowledgement: leave the journal out, and acknowledge in onOutcome';
+  'the journal has passed over tasks that were done, and the scheduler has sent nothing since. If they are messages of a broker, it waits for their acknowledgement: acknowledge in onOutcome, which hears of these tasks too';
 
 /** What the source needs of the run that it belongs to. */
 export interface SourceRun {
   readonly names: TaskNames;
   readonly isOrdered: boolean;
   readonly skipsRepeatedIds: boolean;
+  /** The tasks are messages of a broker. None is passed over: one that is done gets its stored outcome. */
+  readonly acknowledges: boolean;
+  /** Returns the outcome with which such a task is answered, if it has one. */
+  outcomeOf(name: string): StoredOutcome | undefined;
   /** Returns the name of a task; undefined if tasks are known by their number. */
   readonly id: ((task: unknown) => string) | undefined;
   /**
@@ -46,6 +50,7 @@ export interface SourceRun {
 export class JournalSource extends SeekableSource implements SourceSink<unknown> {
   private readonly run: SourceRun;
   private readonly sink: SourceSink<unknown>;
+  private readonly stage: SourceStartOptions['stage'];
   private known: KnownOutcomes | undefined;
   private children: [number, unknown][] = [];
   private isWanted = false;
@@ -76,6 +81,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     super(openInner, patience);
     this.run = run;
     this.sink = sink;
+    this.stage = patience?.stage;
   }
 
   open(): this {
@@ -139,13 +145,14 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     let problem: { readonly error: unknown } | undefined;
     this.picking = tasks.length;
     try {
-      this.pick(tasks, fresh);
+      if (this.run.acknowledges) this.answer(tasks, fresh);
+      else this.pick(tasks, fresh);
     } catch (error) {
       problem = { error };
     }
     this.picking = 0;
     if (fresh.length < tasks.length) this.handovers?.forget();
-    if (this.inner?.isPushed) this.watchSilence(fresh.length < tasks.length);
+    if (this.inner?.isPushed && !this.run.acknowledges) this.watchSilence(fresh.length < tasks.length);
     this.deliver(fresh);
     if (problem) return this.stop(() => this.sink.fail(problem.error));
     const missing = this.run.id ? 0 : (numbers?.nextMissing(this.number) ?? 0);
@@ -207,6 +214,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     }
     if (this.isClosed || (isTurnOfChildren && this.children.length > 0)) return;
     if (this.ending) return this.stop(this.ending);
+    if (this.run.acknowledges && this.run.waitForRoom(() => this.pump())) return;
     this.ask();
   }
 
@@ -230,7 +238,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
         if (state === SEEN) {
           if (this.run.skipsRepeatedIds) continue;
           throw this.run.problem(
-            `two tasks have the id ${name}: give each task its own, or set repeatedIds (--repeated-ids) to "skip"`,
+            `two tasks have the id ${name}: give each task its own, or set repeatedIds (--repeated-ids) to "skip". Messages of a broker may come twice if you acknowledge them in onOutcome`,
           );
         }
         if (state === DONE) {
@@ -247,6 +255,30 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
         names.setPulled(index, numberText(number));
       }
       fresh.push(task);
+    }
+  }
+
+  /** Like `pick`, and delivers the outcomes of the others. What is left at an error or the end is given back. */
+  private answer(tasks: unknown[], fresh: unknown[]): void {
+    const { run } = this;
+    let at = 0;
+    try {
+      for (; at < tasks.length && !this.isClosed; at++) {
+        const task = tasks[at];
+        const name = this.nameOf(run.id as (task: unknown) => string, task);
+        const outcome = run.outcomeOf(name);
+        if (outcome) {
+          this.deliver(fresh.splice(0));
+          if (this.isClosed) return;
+          run.announce([{ ...outcome, given: { task } }], this.passRestored);
+        } else {
+          run.names.setPulled(this.index + fresh.length, idText(name));
+          fresh.push(task);
+        }
+      }
+    } finally {
+      const left = [...(this.isClosed ? fresh : []), ...tasks.slice(at)];
+      if (left.length > 0) this.stage?.drop?.(left);
     }
   }
 

@@ -46,6 +46,8 @@ export class NameSet {
   private count = 0;
   /** Pairs of numbers, 0 and 0 where there is none. The highest bit of the first one says that the name was seen. */
   private slots = new Uint32Array(2 * 1024);
+  /** A number for each pair of `slots`, once one is set. */
+  private values: Float64Array | undefined;
   private high = 0;
   private low = 0;
 
@@ -55,6 +57,20 @@ export class NameSet {
     const at = this.find();
     if (this.slots[at + 1] !== 0) return;
     this.insert(at, 0);
+  }
+
+  /** Adds a name as `addDone` does, with a number. */
+  set(bytes: Uint8Array, start: number, end: number, value: number): void {
+    this.addDone(bytes, start, end);
+    this.hash(bytes, start, end);
+    this.values ??= new Float64Array(this.slots.length / 2);
+    this.values[this.find() / 2] = value;
+  }
+
+  get(bytes: Uint8Array): number | undefined {
+    this.hash(bytes, 0, bytes.length);
+    const at = this.find();
+    return this.slots[at + 1] === 0 ? undefined : this.values?.[at / 2];
   }
 
   /** Returns what is known of a name, and remembers that it was seen in this run. */
@@ -98,8 +114,10 @@ export class NameSet {
   }
 
   private resize(length: number): void {
-    const old = this.slots;
+    const { slots: old, values: oldValues } = this;
+    const values = oldValues && new Float64Array(length / 2);
     this.slots = new Uint32Array(length);
+    this.values = values;
     for (let from = 0; from < old.length; from += 2) {
       this.low = old[from + 1] as number;
       if (this.low === 0) continue;
@@ -108,6 +126,7 @@ export class NameSet {
       const at = this.find();
       this.slots[at] = high;
       this.slots[at + 1] = this.low;
+      if (values) values[at / 2] = oldValues[from / 2] as number;
     }
   }
 

@@ -25,11 +25,13 @@ export interface OutcomeRecord {
 export interface StoredOutcome {
   readonly record: OutcomeRecord;
   readonly place: number;
+  /** The task as the scheduler has given it again. It is delivered in place of the stored one. */
+  readonly given?: { readonly task: unknown };
 }
 
 /** Restores the failed attempts of a record. */
-export const historyOf = ({ task, failure }: OutcomeRecord): readonly FailedAttempt[] =>
-  decodeFailure({ ...(fromText(failure) as Failure), task: fromText(task) });
+export const historyOf = ({ task, failure }: OutcomeRecord, given?: StoredOutcome['given']): readonly FailedAttempt[] =>
+  decodeFailure({ ...(fromText(failure) as Failure), task: fromText(task), ...given });
 
 /** Reads outcomes that the consumer has not taken, or all of them, to deliver them again. */
 export class StoredOutcomes {
@@ -84,11 +86,11 @@ export function restoredFrom(outcomes: readonly StoredOutcome[]): RestoredOutcom
   let results: unknown[] = [];
   let times: number[] = [];
   let places: number[] = [];
-  for (const { record, place } of outcomes) {
+  for (const { record, place, given } of outcomes) {
     const { task, ms = 0, result, failure } = record;
     const isSingle = failure === undefined && record.results === undefined;
     if (!isSingle) {
-      groups.push(special(record, place));
+      groups.push(special(record, place, given));
       places = [];
       continue;
     }
@@ -96,7 +98,7 @@ export function restoredFrom(outcomes: readonly StoredOutcome[]): RestoredOutcom
       [values, results, times, places] = [[], [], [], []];
       groups.push({ restored: { values, results, times }, places });
     }
-    values.push(fromText(task));
+    values.push(given ? given.task : fromText(task));
     results.push(new Receipt(fromText(result), place));
     times.push(ms);
     places.push(place);
@@ -105,12 +107,15 @@ export function restoredFrom(outcomes: readonly StoredOutcome[]): RestoredOutcom
 }
 
 /** A task that has failed, or that gave any number of results. */
-function special(record: OutcomeRecord, place: number): RestoredOutcomes {
+function special(record: OutcomeRecord, place: number, given: StoredOutcome['given']): RestoredOutcomes {
   const { task, ms = 0, results = [], failure } = record;
   const several: SeveralResults = { open: results.length, outcome: place };
   const receipts = results.map((each) => new Receipt(fromText(each), several));
-  const history = failure === undefined ? undefined : historyOf(record);
-  return { restored: { values: [fromText(task)], results: receipts, times: [ms], history }, places: [place] };
+  const history = failure === undefined ? undefined : historyOf(record, given);
+  return {
+    restored: { values: [given ? given.task : fromText(task)], results: receipts, times: [ms], history },
+    places: [place],
+  };
 }
 
 /**

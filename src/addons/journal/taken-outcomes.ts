@@ -1,12 +1,19 @@
-import type { ResultConsumer } from '../../pool/extension.js';
+import { Claim } from './delivery/claim.js';
 
-/** A result on its way to the consumer, with the place of its outcome in the journal. */
+/** A result or an error on its way to the consumer, with the place of its outcome in the journal. */
 export class Receipt {
+  /** What `processResult` has made of the original. */
   value: unknown;
+  readonly original: unknown;
   readonly outcome: number | SeveralResults;
+  /** It was read from the file. */
+  isRestored = false;
+  /** The consumer has it already. It comes again only so that its task is acknowledged. */
+  wasTaken = false;
 
   constructor(value: unknown, outcome: number | SeveralResults) {
     this.value = value;
+    this.original = value;
     this.outcome = outcome;
   }
 }
@@ -25,20 +32,19 @@ export class TakenOutcomes {
   count = 0;
   /** Those that the consumer has not taken. */
   waiting: Set<number> = new Set();
-  /** Number of outcomes of earlier runs that were delivered again, and that the consumer has not taken. */
+  /** Number of receipts that were read from the file, and have not reached the consumer. */
   restoring = 0;
-  private readonly changed: () => void;
-  private readonly passing: () => void;
-  /** Number of outcomes that were there when this run began. */
-  private earlier = 0;
+  /** Results that wait for a loop. */
+  buffer: { readonly size: number } | undefined;
+  readonly changed: () => void;
+  readonly passing: () => void;
+  /** Number of results that the consumer is at work on. */
+  private claims = 0;
   /** The outcomes from here on are being delivered at this moment, and nearly always taken at once and in order. */
-  private expected = 0;
+  expected = 0;
   private end = 0;
   /** The same of the deliveries that were interrupted by this one. */
   private readonly interrupted: (readonly [number, number])[] = [];
-  /** The last result that a loop has got. It is at work on it until it asks for the next one. */
-  private inHand: number | SeveralResults | undefined;
-  private isOver = false;
 
   /** `changed` is called when the journal should be told, and `passing` before each result that the consumer gets. */
   constructor(changed: () => void, passing: () => void = () => undefined) {
@@ -52,21 +58,46 @@ export class TakenOutcomes {
     for (const [from, end] of [...this.interrupted, [this.expected, this.end] as const]) {
       for (let at = from; at < end; at++) yield at;
     }
-    const { inHand } = this;
-    const place = typeof inHand === 'object' ? inHand.outcome : inHand;
-    if (place !== undefined) yield place;
   }
 
-  /** The stream has ended, or its consumer has left. What a loop gets from now on counts at once, because nobody hears of its next turn. */
-  over(): void {
-    this.isOver = true;
-    this.inHand = undefined;
+  /** Whether the consumer has taken the outcome with this place. */
+  has(place: number): boolean {
+    const ranges = [...this.interrupted, [this.expected, this.end] as const];
+    return !this.waiting.has(place) && !ranges.some(([from, end]) => place >= from && place < end);
+  }
+
+  /** Whether the consumer may still take a result that it was given. */
+  get isAtWork(): boolean {
+    return this.claims > 0 || (this.buffer?.size ?? 0) > 0;
+  }
+
+  /** Returns the ticket of a result that the consumer is at work on. */
+  claim(outcome: number | SeveralResults): Claim {
+    this.claims++;
+    return new Claim((isDone) => {
+      this.claims--;
+      if (isDone) this.take(outcome);
+      this.changed();
+    });
+  }
+
+  /** Returns the place of the outcome that is being delivered, and lets it wait. */
+  holdNext(): number {
+    this.waiting.add(this.expected);
+    return this.expected++;
+  }
+
+  /** A receipt has reached the consumer. If that was done with it at once, it `isTaken`. */
+  reached({ outcome, isRestored }: Receipt, isTaken: boolean): void {
+    if (isTaken) this.take(outcome);
+    if (!isRestored) return;
+    this.restoring--;
+    this.changed();
   }
 
   /** Goes on with what an earlier run has left. */
   resume({ count, waiting }: Pick<TakenOutcomes, 'count' | 'waiting'>): void {
     this.count = count;
-    this.earlier = count;
     this.waiting = waiting;
   }
 
@@ -112,82 +143,6 @@ export class TakenOutcomes {
       return;
     }
     this.waiting.delete(outcome);
-    if (outcome < this.earlier) this.restoring--;
     this.changed();
-  }
-
-  /**
-   * Returns the consumer as the sink sees it: it gets receipts, and passes on what is in them. A consumer of values may
-   * also get results without one, if it takes them at once and in order.
-   */
-  target(target: ResultConsumer): ResultConsumer {
-    const taken = this;
-    if (target.wanted === 'pulled values') {
-      const { consumer } = target;
-      return {
-        wanted: 'pulled values',
-        consumer: {
-          attach: (buffer) =>
-            consumer.attach({
-              get size() {
-                return buffer.size;
-              },
-              take() {
-                taken.passing();
-                const { value, outcome } = buffer.take() as Receipt;
-                taken.take(outcome);
-                if (!taken.isOver) taken.inHand = outcome;
-                return value;
-              },
-            }),
-          arrived: () => consumer.arrived(),
-        },
-      };
-    }
-    if (target.wanted === 'values') {
-      const { consumer } = target;
-      return {
-        wanted: 'values',
-        consumer: {
-          get closed() {
-            return consumer.closed;
-          },
-          outlet: consumer.outlet,
-          keep(given) {
-            if (given instanceof Receipt) return given;
-            taken.waiting.add(taken.expected);
-            return new Receipt(given, taken.expected++);
-          },
-          next(given) {
-            taken.passing();
-            if (!(given instanceof Receipt)) {
-              consumer.next(given);
-              taken.expected++;
-              return;
-            }
-            consumer.next(given.value);
-            taken.take(given.outcome);
-          },
-        },
-      };
-    }
-    const { consumer } = target;
-    return {
-      wanted: 'outcomes',
-      consumer: {
-        get closed() {
-          return consumer.closed;
-        },
-        outlet: consumer.outlet,
-        keep: (given) => given,
-        next(given) {
-          taken.passing();
-          if (given.status !== 'done') return consumer.next(given);
-          const { value, outcome } = given.value as Receipt;
-          consumer.next({ ...given, value });
-          taken.take(outcome);
-        },
-      },
-    };
   }
 }

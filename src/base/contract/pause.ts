@@ -12,6 +12,10 @@ export interface Pausable {
   resumeFor(pauser: Pauser): void;
   /** Calls `work` when the values that are being emitted together have all been emitted. */
   afterBatch(work: () => void): void;
+  /** The inputs that the operators behind its subscribers lead to. */
+  readonly inlets: readonly Pauser[];
+  /** Set by a journal. Returns one ticket for the value that is being emitted and the `earlier` ones. */
+  hold?: ((earlier: Ticket | undefined) => Ticket | undefined) | undefined;
 }
 
 /** The input of a stage, which pauses what feeds it while it is full. */
@@ -22,4 +26,16 @@ export interface Pauser {
   connected(): void;
   /** Pauses an output if this input is full, unless the input waits for that output. */
   pauseIfFull(outlet: Pausable): void;
+  /** Whether its stage takes tickets. */
+  readonly holds?: boolean | undefined;
+  /** The ticket of the values that were emitted for it since the last one arrived. */
+  carried?: Ticket | undefined;
+}
+
+/** Goes with a result of a journal from stage to stage. The result is taken when all its holders are done with it. */
+export interface Ticket {
+  /** Each holder calls this once: when it is done with the value, or when it drops it. */
+  release(isDone: boolean): void;
+  /** Runs `emit`, which emits something that is made of the value. The stages that get it hold the ticket too. */
+  passOn(outlet: Pausable, emit: () => void): void;
 }

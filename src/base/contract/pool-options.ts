@@ -392,7 +392,8 @@ export interface SolveOptions<T, R, P = R> {
    * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
    * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before
    * the result is emitted. A failed task does not end the stream. What it throws errors the stream. The idea is the
-   * acknowledger of Broadway. Refused beside `journal` and by `natsPool`. Default: none.
+   * acknowledger of Broadway. Beside a `journal` it also hears of tasks that were done before. Refused by `natsPool`.
+   * Default: none.
    *
    * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
    * cancelled as well. A task may give several results only if there is `processResult`. Its `value` is then `undefined`.
@@ -411,7 +412,7 @@ export interface SolveOptions<T, R, P = R> {
    * this thread with its methods, and all other options get it. Only `window.by` gets the payload.
    *
    * It may be called more than once for a task, so it must not change anything, and it cannot be async. If it throws, that task fails without a
-   * retry. A solver that enqueues child tasks errors the stream. Refused beside `journal` and by `natsPool`. Default: the whole task
+   * retry. A solver that enqueues child tasks errors the stream. Refused by `natsPool`. Default: the whole task
    * travels.
    */
   payload?(task: T): unknown;
@@ -599,8 +600,8 @@ export interface SolveOptions<T, R, P = R> {
   readonly total?: number | undefined;
   /**
    * Keeps the outcome of each task, so that the work goes on where it was after the process was killed. Give
-   * `fileJournal(path)` of `rearguard/journal`. Save results in `processResult`: one that is saved after the pool, with
-   * `concatMap` for example, can be lost when the process is killed. Default: nothing is kept.
+   * `fileJournal(path)` of `rearguard/journal`. Save results in `processResult`, `mapAsync` or a loop: one that is saved
+   * in `concatMap`, for example, can be lost when the process is killed. Default: nothing is kept.
    */
   readonly journal?: Journal | undefined;
   /**
@@ -614,7 +615,8 @@ export interface SolveOptions<T, R, P = R> {
    *
    * **With a `journal`,** it is the name by which the journal knows the task, and nothing is shared. Two tasks of one
    * stream may not have the same name. Without it, a journal knows tasks by their number, and `scheduler` must be a
-   * function `(from) => …` that makes the tasks from that number on.
+   * function `(from) => …` that makes the tasks from that number on. With a journal and `onOutcome` or `payload`, both hold,
+   * and a name may come again.
    */
   id?(task: T): string;
 }

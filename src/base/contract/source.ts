@@ -89,6 +89,8 @@ export interface Stage {
   readonly outlet: Pausable | undefined;
   /** It takes nothing until an earlier call of an ordered `mapAsync` has ended. */
   readonly awaitsTurn?: boolean;
+  /** It takes values that are `Held`, and releases their tickets. */
+  readonly holds?: boolean;
   /** Values that an earlier stage emits together should be delivered together. */
   readonly takesBatches?: boolean;
   /** Estimates the bytes of a value, if only a part of it counts. Never throws. */

@@ -1,5 +1,6 @@
-import type { Pausable, Pauser } from '../contract/pause.js';
+import type { Pausable, Pauser, Ticket } from '../contract/pause.js';
 import type { Stage } from '../contract/source.js';
+import { Held } from './held.js';
 
 // RxJS has no backpressure, so stages must find each other across operators that know nothing of them:
 // 1. An outlet follows the `destination` of its subscriber to the next inlet. That ends at a Subject, as in `share`.
@@ -87,7 +88,8 @@ export class Outlet implements Pausable {
   onFail: (() => void) | undefined;
   /** For each subscriber, the end of its chain of operators. */
   private ends: readonly Link[] = [];
-  private inlets: readonly Pauser[] = [];
+  inlets: readonly Pauser[] = [];
+  hold: Pausable['hold'];
   /** Chains of operators that lead to no stage. They get a relay once one may be needed. */
   private loose: readonly Link[] = [];
   /** Set during a batch. */
@@ -170,6 +172,8 @@ function without<V>(values: readonly V[], value: V): V[] {
 
 /** The input of a stage. While it is full, it pauses each outlet that sends it a value. */
 export class Inlet implements Pauser {
+  readonly holds: boolean | undefined;
+  carried: Ticket | undefined;
   private readonly stage: Pick<Stage, 'outlet' | 'awaitsTurn'> | undefined;
   private readonly paused = new Set<Pausable>();
   private subscriber: Link | undefined;
@@ -180,7 +184,8 @@ export class Inlet implements Pauser {
   /** An outlet has found it by its subscriber. */
   isConnected = false;
 
-  constructor(stage: Pick<Stage, 'outlet' | 'awaitsTurn'> | undefined, subscriber?: object) {
+  constructor(stage: Pick<Stage, 'outlet' | 'awaitsTurn' | 'holds'> | undefined, subscriber?: object) {
+    this.holds = stage?.holds;
     this.stage = stage;
     this.subscriber = subscriber as Link | undefined;
   }
@@ -213,6 +218,20 @@ export class Inlet implements Pauser {
     this.subscriber = subscriber as Link;
     this.subscriber[INLET] = this;
     emitAs(undefined, subscribe, shared());
+  }
+
+  /** Returns a value that arrives, as `Held` if it has a ticket. */
+  hold(value: unknown): unknown {
+    const ticket = this.holds && (emittingOutlet()?.hold?.(this.carried) ?? this.carried);
+    this.carried = undefined;
+    return ticket ? new Held(value, ticket) : value;
+  }
+
+  /** No value will arrive any more. If the source is complete, what it has kept back was filtered out. */
+  settle(isComplete: boolean): void {
+    const { carried } = this;
+    this.carried = undefined;
+    carried?.release(isComplete);
   }
 
   /** Called for each value that arrives at or above the high mark. */

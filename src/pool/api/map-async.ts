@@ -1,6 +1,7 @@
 import { type InteropObservable, type Observable, type OperatorFunction, type Subscriber, tap } from 'rxjs';
 import { captureContext } from '#platform';
 import type { OpenSource, Source } from '../../base/contract/source.js';
+import { dropHeld, Held } from '../../base/interop/held.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { Outlet } from '../../base/interop/pause.js';
 import { callable, checkAll, flag, or, whole } from '../../platform/option-rules.js';
@@ -34,6 +35,8 @@ export interface MapAsyncContext {
  * **Backpressure** While `concurrency` calls are under way and 16 values or 1 MiB wait, it pauses the stages before it.
  * Later stages can pause it in turn. A source that cannot be paused may be 256 MiB ahead; then the pipe fails with an
  * `OverflowError`. For another policy, write `pullFrom(source$, { overflow })`.
+ *
+ * **Journal** A result of a pool with a `journal` counts as taken when its call is done, and so are the later stages.
  *
  * **Errors** As in `mergeMap`, the first error of the source or of a call ends the pipe at once.
  *
@@ -88,17 +91,19 @@ function run<T, R>(
     isAdvancing = false;
     if (isAtEnd && calls.size === 0) inContext(() => subscriber.complete());
   };
-  const begin = (value: T): void => {
+  const begin = (given: unknown): void => {
+    const { value, ticket } = given instanceof Held ? given : { value: given, ticket: undefined };
+    const next = (result: R): void => {
+      isEmitted = isSettled;
+      if (ticket) ticket.passOn(outlet, () => subscriber.next(result));
+      else subscriber.next(result);
+    };
     const complete = (): void => {
-      calls.delete(call);
+      if (calls.delete(call)) ticket?.release(true);
       source?.request(1);
       advance();
     };
-    const call = new PausableEmitter<R>(
-      outlet,
-      { next: (result) => subscriber.next(result), error, complete },
-      inContext,
-    );
+    const call = new PausableEmitter<R>(outlet, { next, error, complete }, inContext);
     // Node makes the signal, which is costly, only when it is read.
     const aborter = new AbortController();
     const context = {
@@ -108,14 +113,19 @@ function run<T, R>(
       },
     };
     let isSettled = false;
+    /** The only result of the call was emitted, so the call is done even if the subscriber leaves at that. */
+    let isEmitted = false;
     const settled = (): void => {
       isSettled = true;
     };
-    // The result may still use the signal, as the body of a response does.
-    calls.set(call, () => isSettled || aborter.abort());
+    calls.set(call, () => {
+      ticket?.release(isEmitted);
+      // The result may still use the signal, as the body of a response does.
+      if (!isSettled) aborter.abort();
+    });
     if (!ordered || calls.size === 1) call.start();
     try {
-      call.open(resultsOf<R>(project(value, context), error, settled));
+      call.open(resultsOf<R>(project(value as T, context), error, settled));
     } catch (thrown) {
       error(thrown);
     }
@@ -124,6 +134,7 @@ function run<T, R>(
   subscriber.add(() => {
     source?.close();
     for (const [call, abort] of calls) {
+      calls.delete(call);
       call.close();
       abort();
     }
@@ -144,7 +155,7 @@ function run<T, R>(
       },
       next: (values) =>
         inContext(() => {
-          for (const value of values) if (!subscriber.closed) begin(value);
+          for (const value of values) (subscriber.closed ? dropHeld : begin)(value);
         }),
       end() {
         isAtEnd = true;
@@ -152,7 +163,7 @@ function run<T, R>(
       },
       fail: error,
     },
-    { stage: { outlet, cancel: error } },
+    { stage: { outlet, holds: true, cancel: error } },
   );
 }
 

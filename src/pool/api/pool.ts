@@ -300,7 +300,8 @@ export class Pool<T, R> implements AsyncDisposable {
    *
    * **Cancellation** Leaving the loop (`break`, a throw, `return()`), or aborting `options.signal`, closes the
    * scheduler, drops waiting tasks and aborts running ones. `return()` resolves when the stream is over and the
-   * scheduler's own `return()` has finished, and rejects with what that throws.
+   * scheduler's own `return()` has finished, and rejects with what that throws. With a `journal`, the next run delivers
+   * the last result again: an iterator cannot tell a `break` from a throw.
    *
    * @param scheduler - where the tasks come from.
    * @param options - options of this stream.

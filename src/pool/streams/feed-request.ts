@@ -74,11 +74,11 @@ export function streamFrom<T, R>(
   const { resultCapacity, maxAttempts, timeout, retry, rerun, transferTask, signal, ordered, key, priority, total } =
     options;
   const { perKey, affinity, onProgress, onDropped, payload } = options;
-  // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
-  const takesOneResult = (options.onOutcome && !options.processResult) || (options.id && !options.journal);
   const timeoutOf = typeof timeout === 'function' ? timeout : undefined;
-  // With a journal, the id is the name of a task in the file.
-  const id = options.journal ? undefined : options.id;
+  // With a journal, the id is the name of a task in the file. Only the messages of a broker reach the pool twice.
+  const id = options.journal && !options.onOutcome && !payload ? undefined : options.id;
+  // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
+  const takesOneResult = (options.onOutcome && !options.processResult) || id;
   const routing = (perKey ?? affinity ?? id) && routingOf(options);
   const queue = { ranked: priority !== undefined, keyed: key !== undefined, ordered, routing };
   const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf, transferTask });

@@ -45,6 +45,7 @@ const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
       get outlet() {
         return consumer.outlet;
       },
+      holds: true,
       cancel: fail,
     };
     const source = fromObservable(values$, undefined)(

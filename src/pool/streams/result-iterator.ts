@@ -1,4 +1,6 @@
 import { captureContext } from '#platform';
+import type { Ticket } from '../../base/contract/pause.js';
+import { Held, type HoldingIterator } from '../../base/interop/held.js';
 import { readingOutlet } from '../../base/interop/pause.js';
 import type { InContext, PullingConsumer, ResultBuffer } from '../../results/result-sink.js';
 import type { Ending, FeedHandle } from '../pool-types.js';
@@ -14,6 +16,8 @@ export type BeginIteration = (
 ) => FeedHandle | undefined;
 
 interface PendingNext<R> {
+  /** The tickets of the results that the calling loop is at work on. */
+  readonly hand: Ticket[];
   resolve(step: IteratorResult<R, undefined>): void;
   reject(error: unknown): void;
 }
@@ -23,8 +27,11 @@ interface PendingNext<R> {
  *
  * Results that came before an error are returned before it. `next()` may be called again before the last call has
  * settled: the calls are answered in order.
+ *
+ * A loop is done with a result when it asks for the next. `return()` follows a `break` and a throw alike, so it drops
+ * the result.
  */
-export class ResultIterator<R> implements AsyncIterableIterator<R> {
+export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingIterator {
   /** See `endsReads`. */
   readonly returnEndsReads = true;
   private readonly beginStream: BeginIteration;
@@ -40,6 +47,9 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
   /** Callbacks to run once the stream is over. */
   private readonly onOver: (() => void)[] = [];
   private readonly pendingNext: PendingNext<R>[] = [];
+  /** One for each loop that reads from it. */
+  private readonly hands: [Ticket[], ...Ticket[][]] = [[]];
+  private hasLoop = false;
   private readonly consumer = {
     outlet: undefined as PullingConsumer['outlet'],
     attach: (buffer: ResultBuffer): void => {
@@ -66,9 +76,14 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
   }
 
   next(): Promise<IteratorResult<R, undefined>> {
+    return this.nextFor(this.hands[0]);
+  }
+
+  private nextFor(hand: Ticket[]): Promise<IteratorResult<R, undefined>> {
+    release(hand, true);
     this.consumer.outlet ??= readingOutlet();
     return new Promise((resolve, reject) => {
-      this.pendingNext.push({ resolve, reject });
+      this.pendingNext.push({ hand, resolve, reject });
       if (!this.leaveReason) this.begin();
       this.settlePending();
     });
@@ -87,14 +102,24 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
     return { done: true, value: undefined };
   }
 
-  [Symbol.asyncIterator](): this {
-    return this;
+  [Symbol.asyncIterator](): AsyncIterableIterator<R> {
+    const isShared = this.hasLoop && this.buffer?.holds;
+    this.hasLoop = true;
+    if (!isShared) return this;
+    // That one loop asks for more says nothing about the result of another.
+    const hand: Ticket[] = [];
+    this.hands.push(hand);
+    const loop = { next: () => this.nextFor(hand), return: () => this.return(), [Symbol.asyncIterator]: () => loop };
+    return loop;
+  }
+
+  handOverTicket(): Ticket | undefined {
+    return this.hands[0].pop();
   }
 
   /** Ends the iteration and delivers nothing more. Resolves once the scheduler is released. */
   async leave(reason: unknown): Promise<void> {
     this.leaveReason ??= { reason };
-    this.buffer = undefined;
     this.ending = undefined;
     if (!this.hasBegun) {
       this.hasBegun = true;
@@ -119,19 +144,33 @@ export class ResultIterator<R> implements AsyncIterableIterator<R> {
 
   /** Answers as many pending calls of `next()` as possible. */
   private settlePending(): void {
+    if (this.leaveReason) {
+      this.buffer?.clear();
+      for (const hand of this.hands) release(hand, false);
+    }
     while (this.pendingNext.length > 0 && this.leaveReason)
       this.pendingNext.shift()?.resolve({ done: true, value: undefined });
     while (this.pendingNext.length > 0 && this.buffer && this.buffer.size > 0) {
-      const call = this.pendingNext.shift();
-      call?.resolve({ done: false, value: this.buffer.take() as R });
+      const call = this.pendingNext.shift() as PendingNext<R>;
+      let value = this.buffer.take();
+      if (value instanceof Held) {
+        call.hand.push(value.ticket);
+        value = value.value;
+      }
+      call.resolve({ done: false, value: value as R });
     }
     if (!this.isOver) return;
     while (this.pendingNext.length > 0) {
       const { ending } = this;
-      const call = this.pendingNext.shift();
+      const call = this.pendingNext.shift() as PendingNext<R>;
       this.ending = undefined;
-      if (ending) call?.reject(ending.error);
-      else call?.resolve({ done: true, value: undefined });
+      release(call.hand, !ending);
+      if (ending) call.reject(ending.error);
+      else call.resolve({ done: true, value: undefined });
     }
   }
+}
+
+function release(hand: Ticket[], isDone: boolean): void {
+  while (hand.length > 0) hand.pop()?.release(isDone);
 }

@@ -1,5 +1,6 @@
 import type { Subscription } from 'rxjs';
 import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
+import { Held, type HoldingIterator } from '../../base/interop/held.js';
 import { endsReads, iteratorFrom, readStep } from '../../base/interop/iterator-protocol.js';
 import { readFor } from '../../base/interop/pause.js';
 import { rxjsClock } from '../../platform/clocks.js';
@@ -156,7 +157,8 @@ class AsyncIteratorSource<T> implements Source {
     const isLast = this.phase === 'draining';
     this.credits -= 1;
     this.sink.handovers?.handed(step.value);
-    this.sink.next([step.value]);
+    const ticket = this.stage?.holds && (this.iterator as Partial<HoldingIterator>).handOverTicket?.();
+    this.sink.next([ticket ? (new Held(step.value, ticket) as T) : step.value]);
     if (!isLast) return this.pull();
     this.close();
     this.sink.end();

@@ -365,16 +365,15 @@ describe('a journal', () => {
   const id = String;
   const journalIn = (path: string, repeatedIds?: 'skip') => fileJournal(join(path, 'journal'), { repeatedIds });
 
-  it.each(['payload', 'onOutcome'])('is refused beside %s, and so is natsPool', (option) => {
+  it.each(['payload', 'onOutcome'])('needs an id beside %s, and natsPool refuses it', (option) => {
     const options = { scheduler: [1], [option]: String };
-    const starts = [
-      () => workerPool({ ...options, worker: echo, id, journal: fileJournal('unused') }),
-      () => natsPool({ ...options, name: 'unused', connection: inlineNats() }),
-    ];
-    for (const start of starts) {
-      expect(start).toThrow(OptionError);
-      expect(start).toThrow(new RegExp(`^${option} cannot be combined with .* never be acknowledged`));
-    }
+    const scheduler = (from: number) => [from];
+    expect(() => workerPool({ ...options, scheduler, worker: echo, journal: fileJournal('unused') })).toThrow(
+      new RegExp(`^a journal beside ${option} .* give the option id`),
+    );
+    const start = () => natsPool({ ...options, name: 'unused', connection: inlineNats() });
+    expect(start).toThrow(OptionError);
+    expect(start).toThrow(new RegExp(`^${option} cannot be combined with .* never be acknowledged`));
   });
 
   it.each([false, true])('can pass over a repeated id (ordered: %s)', async (ordered) => {

@@ -226,7 +226,7 @@ it('natsPool is paused by a later stage', async () => {
   await settle(host.close());
 });
 
-it('a journal keeps the results that wait in a pause for the next run', async () => {
+it('a journal keeps the results that wait in a pause or in the next stage for the next run', async () => {
   vi.useRealTimers();
   const path = join(folder(), 'job.journal');
   let solved = 0;
@@ -245,7 +245,7 @@ it('a journal keeps the results that wait in a pause for the next run', async ()
   await first$.terminate();
   expect([run.ending, emitted.length]).toEqual([expect.anything(), 17]);
   const rest = await lastValueFrom(job().pipe(toArray()));
-  expect([...emitted, ...rest].sort((a, b) => a - b)).toEqual([...counted(100)]);
+  expect(rest.sort((a, b) => a - b)).toEqual([...counted(100)]);
 });
 
 it('a journal replays large results only as fast as they are taken', async () => {

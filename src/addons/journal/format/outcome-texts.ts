@@ -38,12 +38,12 @@ export class OutcomeTexts {
   /** Size of the results so far, of tasks that give several. */
   private readonly sizes = new WeakMap<Task, number>();
 
-  /** See `ResultSink.check`. */
-  check(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
-    if (!isPart && !children && isSmall(result) && isSmall(task.value)) return;
+  /** See `ResultSink.check`. `value` is what is stored of the task. */
+  check(task: Task, value: unknown, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
+    if (!isPart && !children && isSmall(result) && isSmall(value)) return;
     let size = this.sizes.get(task) ?? 0;
     if (isPart) return void this.sizes.set(task, this.add(size, 'result', result));
-    if (!isSmall(task.value)) size = this.add(size, 'task', task.value);
+    if (!isSmall(value)) size = this.add(size, 'task', value);
     if (!isSmall(result)) size = this.add(size, 'result', result);
     if (children) for (const child of children) size = this.add(size, 'child task', child);
   }

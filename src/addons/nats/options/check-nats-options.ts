@@ -29,7 +29,6 @@ import {
   schedulerRule,
   solveRules,
 } from '../../../pool/extension.js';
-import { refuseBrokerOptions } from '../../journal/broker-options.js';
 import type { NatsConnect, NatsPoolOptions, WhenLeft } from './nats-options.js';
 import { type CheckedShared, checkSharedWindows, replicasRule, sharedRule } from './shared-limits.js';
 
@@ -173,7 +172,7 @@ export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): Checked
     [callRules(), 'limits calls: give it to openNatsPool'],
     [{ outcomes: true }, 'is a method: use openNatsPool(…).outcomes(tasks), or the option deadLetters'],
   );
-  refuseBrokerOptions(checked, 'natsPool', 'Give it to a stream of openNatsPool');
+  refuseBrokerOptions(checked);
   if (checked.shared?.ids)
     throw refusal('shared.ids', true, 'left out of a run, which stores its own results: give it to openNatsPool');
   const { batch = checked.chunk, resultCapacity = Math.max(checked.resultCapacity, checked.queueCapacity) } =
@@ -207,4 +206,14 @@ export function checkHost(
   const checked = checkOrPoint(given, rules, [ofControllers, advice]);
   const most = checked.size.max * checked.concurrency;
   return { ...checkPoolOptions(undefined, defaults), ...checked, slots: Math.min(most, checked.slots ?? most) };
+}
+
+/** @throws OptionError: the run has options for the messages of a broker */
+function refuseBrokerOptions(options: { readonly payload?: unknown; readonly onOutcome?: unknown }): void {
+  const option = (['payload', 'onOutcome'] as const).find((name) => options[name]);
+  if (!option) return;
+  const why = 'which passes over tasks that are done: a message that comes again would never be acknowledged';
+  const advice = 'Give it to a stream of openNatsPool, or use processResult and deadLetters';
+  const message = `${option} cannot be combined with natsPool, ${why}. A broker keeps its tasks itself. ${advice}`;
+  throw new OptionError(option, options[option], message);
 }

@@ -1,0 +1,32 @@
+import type { Pausable, Ticket } from '../contract/pause.js';
+
+/** A value that waits in a stage, with the ticket that tells a journal when the stage is done with it. */
+export class Held {
+  readonly value: unknown;
+  readonly ticket: Ticket;
+
+  constructor(value: unknown, ticket: Ticket) {
+    this.value = value;
+    this.ticket = ticket;
+  }
+}
+
+/** Returns the value itself. If it has a ticket, it counts as not taken. */
+export function dropHeld(given: unknown): unknown {
+  if (!(given instanceof Held)) return given;
+  given.ticket.release(false);
+  return given.value;
+}
+
+/** Emits a value that may have a ticket. Only later stages hold it afterwards. */
+export function emitHeld(given: unknown, outlet: Pausable, observer: { next(value: unknown): void }): void {
+  if (!(given instanceof Held)) return observer.next(given);
+  given.ticket.passOn(outlet, () => observer.next(given.value));
+  given.ticket.release(true);
+}
+
+/** An iterator that holds the ticket of its last value until the next one is asked for. */
+export interface HoldingIterator {
+  /** Returns that ticket, if there is one. The caller holds it from now on. */
+  handOverTicket(): Ticket | undefined;
+}

@@ -1,0 +1,158 @@
+import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import { type Outcome, openPool, type SolveOptions } from 'rearguard';
+import { type FileJournalOptions, readJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom, Subject, toArray } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { journalOn } from '../../src/addons/journal/file-journal.js';
+import { DISK, type Disk } from '../../src/addons/journal/journal-file.js';
+import { expectNothingLeftBehind } from '../support/footprint.js';
+import { folder } from '../support/journaled.js';
+import { collect } from '../support/pipes.js';
+import { waitUntil } from '../support/wait-for.js';
+
+expectNothingLeftBehind();
+
+const BAD = 7;
+const upTo = (count: number) => [...Array(count).keys()];
+
+/** A delivery. Its function could not be stored, and `answers` has what it was told. */
+const messageOf = (n: number) => {
+  const answers: string[] = [];
+  return { n, answers, answer: (text: string) => void answers.push(text) };
+};
+type Message = ReturnType<typeof messageOf>;
+type Options = SolveOptions<Message, string>;
+
+function consumer(given: Options = {}) {
+  const path = join(folder(), 'job.journal');
+  const [solved, saved, letters] = [[], [], []] as [number[], number[], number[]];
+  const solve = (n: number) => {
+    solved.push(n);
+    if (n === BAD) throw new Error('bad');
+    return `${n}!`;
+  };
+  const pool = openPool<Message, string>(inlineWorker(solve) as never, { size: 1 });
+  const acknowledge = (outcome: Outcome<Message, string>) =>
+    outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
+  const options = (journal?: FileJournalOptions, disk = DISK): Options => ({
+    journal: journalOn(disk, path, journal),
+    id: ({ n }) => String(n),
+    payload: ({ n }) => n,
+    async processResult(result, { n }) {
+      saved.push(await turn(n));
+      return `saved ${result}`;
+    },
+    deadLetters: { next: ({ task }) => letters.push(task.n) },
+    onOutcome: acknowledge,
+    ...given,
+  });
+  const run = (messages: Message[], ...journal: Parameters<typeof options>) =>
+    lastValueFrom(pool.solve(messages, options(...journal)).pipe(toArray()));
+  return { path, pool, options, run, solved, saved, letters };
+}
+
+const answersOf = (messages: Message[]) => messages.map(({ answers }) => answers.join());
+const rightAnswers = (messages: Message[]) => messages.map(({ n }) => (n === BAD ? 'failed' : `${n}!`));
+
+describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered) => {
+  it('acknowledges messages that come again, and neither solves, saves nor emits them', async () => {
+    const { pool, path, options, run, solved, saved, letters } = consumer({ ordered, resultCapacity: 4 });
+    const [first, second, third] = [10, 30, 30].map((count) => upTo(count).map(messageOf)) as [[], [], []];
+    expect(await run(first)).toHaveLength(9);
+    expect(await run(second)).toEqual(upTo(20).map((n) => `saved ${n + 10}!`));
+    for await (const result of pool.iterate(third, options())) expect.unreachable(result);
+    const all = [...first, ...second, ...third];
+    expect(answersOf(all)).toEqual(rightAnswers(all));
+    expect([solved, saved, letters]).toEqual([upTo(30), upTo(30).filter((n) => n !== BAD), [BAD]]);
+    for await (const { task, id } of readJournal(path)) expect(task).toBe(Number(id));
+    await pool.close();
+  });
+
+  it('saves a stored result when its message comes again, and leaves the old message alone', async () => {
+    const { pool, path, options, run, solved, saved } = consumer({ ordered });
+    const first = upTo(5).map(messageOf);
+    const leave = new AbortController();
+    const processResult = async () => {
+      await waitUntil(async () => (await readJournal(path).summary()).done === 5);
+      leave.abort(new Error('enough'));
+      throw new Error('not saved');
+    };
+    const ended = lastValueFrom(pool.solve(first, { ...options(), processResult, signal: leave.signal }));
+    await expect(ended).rejects.toThrow('enough');
+    const second = [3, 5, 1].map(messageOf);
+    expect((await run(second)).sort()).toEqual(['saved 1!', 'saved 3!', 'saved 5!']);
+    expect(answersOf(first)).toEqual(first.map(() => 'cancelled'));
+    expect([answersOf(second), solved]).toEqual([rightAnswers(second), upTo(6)]);
+    expect(saved).toEqual(ordered ? [3, 5, 1] : [3, 1, 5]);
+    await pool.close();
+  });
+
+  it('answers a message that comes twice in one run, while it is solved or after that', async () => {
+    const { pool, options, solved } = consumer({ ordered });
+    const messages$ = new Subject<Message>();
+    const messages = [1, 1, BAD, BAD, 1, BAD].map(messageOf);
+    const run = collect(pool.solve(messages$, options()));
+    for (const message of messages.slice(0, 4)) messages$.next(message);
+    await waitUntil(() => answersOf(messages.slice(0, 4)).every(Boolean));
+    for (const message of messages.slice(4)) messages$.next(message);
+    messages$.complete();
+    await waitUntil(() => run.ending);
+    expect([run.ending, answersOf(messages), solved]).toEqual(['complete', rightAnswers(messages), [1, BAD]]);
+    await pool.close();
+  });
+
+  it.each([1_000, 'always'] as const)('gives back what a failing disk has not stored (syncMs: %s)', async (syncMs) => {
+    const { pool, run } = consumer({ ordered });
+    const no = new Error('no space');
+    const disk: Disk =
+      syncMs === 'always'
+        ? { ...DISK, fdatasync: (_, done) => void setImmediate(done, no) }
+        : {
+            ...DISK,
+            writeSync(file, bytes, ...rest) {
+              if (Buffer.from(bytes).includes('"id":')) throw no;
+              return DISK.writeSync(file, bytes, ...rest);
+            },
+          };
+    const messages = upTo(10).map(messageOf);
+    await expect(run(messages, { syncMs }, disk)).rejects.toThrow('no space');
+    expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
+    await pool.close();
+  });
+});
+
+it('replay emits what comes again, and retryFailed solves a failed message again', async () => {
+  const { pool, run, solved } = consumer();
+  await run([1, BAD].map(messageOf));
+  expect(await run([1, BAD].map(messageOf), { replay: 'results', retryFailed: true })).toEqual(['saved 1!']);
+  expect(solved).toEqual([1, BAD, BAD]);
+  await pool.close();
+});
+
+it('with payload alone, processResult gets each message that comes, and can acknowledge it', async () => {
+  const processResult = (result: string, message: Message) => message.answer(result) ?? result;
+  const { pool, run, solved } = consumer({ processResult, onOutcome: undefined } as never);
+  const runs = [upTo(3), upTo(3)].map((numbers) => numbers.map(messageOf));
+  for (const messages of runs) await run(messages);
+  expect([answersOf(runs.flat()), solved]).toEqual([rightAnswers(runs.flat()), upTo(3)]);
+  await pool.close();
+});
+
+it('finds each of many outcomes', async () => {
+  const { pool, run, solved } = consumer({ processResult: undefined } as never);
+  await run(upTo(800).map(messageOf));
+  const again = upTo(800).reverse().map(messageOf);
+  await run(again);
+  expect([answersOf(again), solved.length]).toEqual([rightAnswers(again), 800]);
+  await pool.close();
+});
+
+it('gives back the messages behind one whose id throws', async () => {
+  const { pool, run } = consumer({ id: ({ n }) => (n === 2 ? JSON.parse('no id') : String(n)) });
+  const messages = upTo(4).map(messageOf);
+  await expect(run(messages)).rejects.toThrow('the option id threw');
+  expect(answersOf(messages)).toEqual(['0!', '1!', 'cancelled', 'cancelled']);
+  await pool.close();
+});

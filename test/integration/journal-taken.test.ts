@@ -1,0 +1,207 @@
+import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { setImmediate as turn } from 'node:timers/promises';
+import { mapAsync, openPool, type Pool, pullFrom, type SolveOptions } from 'rearguard';
+import { fileJournal, readJournal } from 'rearguard/journal';
+import { inlineBatchWorker, inlineWorker, type Solve } from 'rearguard/testing';
+import { bufferCount, filter, from, lastValueFrom, map, type Observable, share, take, toArray } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../support/footprint.js';
+import { folder } from '../support/journaled.js';
+import { stuck } from '../support/pipes.js';
+import { waitUntil } from '../support/wait-for.js';
+
+expectNothingLeftBehind();
+
+const TASKS = [...Array(40).keys()];
+const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
+const end = (values$: Observable<unknown>) => lastValueFrom(values$, { defaultValue: undefined });
+
+type Options = SolveOptions<number, number>;
+type Save = (result: number) => Promise<unknown>;
+
+/** A job whose journal can be read as the next run would find it. */
+function job(solve: Solve<number, number> = (task) => task, given: Options = {}, pool = open(solve)) {
+  const path = join(folder(), 'job.journal');
+  const options = { ...given, id: String, journal: fileJournal(path) };
+  const next = (journal = options.journal) => lastValueFrom(pool.solve(TASKS, { ...options, journal }).pipe(toArray()));
+  const allStored = () => waitUntil(async () => (await readJournal(path).summary()).done === TASKS.length);
+  /** Waits for a note that the first `count` results are taken. Returns the results of the next run after a kill then. */
+  const afterKill = async (count: number) => {
+    await waitUntil(() => readFileSync(path, 'utf8').includes(`"without":[[${count},`));
+    copyFileSync(path, `${path}.copy`);
+    return sorted(await next(fileJournal(`${path}.copy`)));
+  };
+  return { pool, path, options, next, allStored, afterKill };
+}
+
+function open(solve: Solve<number, number>): Pool<number, number> {
+  return openPool(inlineWorker(solve), { size: 1 });
+}
+
+async function each<V>(values: AsyncIterable<V>, save: (value: V) => Promise<unknown>): Promise<void> {
+  for await (const value of values) await save(value);
+}
+
+const transformed = (pool: Pool<number, number>, options: Options) =>
+  (ReadableStream.from(TASKS) as ReadableStream<number>).pipeThrough(pool.transform(options));
+
+/** Each saves one result at a time, in the order in which they come. */
+const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: Save) => Promise<unknown>> = {
+  iterate: (pool, options, save) => each(pool.iterate(TASKS, options), save),
+  'a loop over solve': (pool, options, save) => each(pool.solve(TASKS, options), save),
+  'a loop over a pipe': (pool, options, save) => each(pullFrom(pool.solve(TASKS, options).pipe(map(Number))), save),
+  'a loop over transform': (pool, options, save) => each(transformed(pool, options), save),
+  'transform and pipeTo': (pool, options, save) =>
+    transformed(pool, options).pipeTo(new WritableStream({ write: async (result) => void (await save(result)) })),
+  "Node's pipeline": (pool, options, save) =>
+    pipeline(
+      pool.iterate(TASKS, options),
+      new Writable({
+        objectMode: true,
+        highWaterMark: 1,
+        write: (result, _, done) => void save(result).then(() => done(), done),
+      }),
+    ),
+  mapAsync: (pool, options, save) => end(pool.solve(TASKS, options).pipe(mapAsync(save))),
+  'mapAsync twice': (pool, options, save) =>
+    end(pool.solve(TASKS, options).pipe(mapAsync(Number, { concurrency: 4, ordered: true }), mapAsync(save))),
+  'share and mapAsync': (pool, options, save) => end(pool.solve(TASKS, options).pipe(share(), mapAsync(save))),
+  'iterate and mapAsync': (pool, options, save) => end(pullFrom(pool.iterate(TASKS, options)).pipe(mapAsync(save))),
+  'a pool inside mapAsync': (pool, options, save) =>
+    end(
+      from([0]).pipe(
+        mapAsync(() => pool.solve(TASKS, options)),
+        mapAsync(save),
+      ),
+    ),
+  'outcomes and mapAsync': (pool, options, save) =>
+    end(pool.outcomes(TASKS, options).pipe(mapAsync(({ task }) => save(task)))),
+};
+
+describe.each(Object.entries(WAYS))('with %s', (_, consume) => {
+  it('a finished job delivers nothing more', async () => {
+    const { pool, path, options, next } = job();
+    const saved: number[] = [];
+    await consume(pool, options, async (result) => saved.push(await turn(result)));
+    expect([saved, existsSync(`${path}.lock`), await next()]).toEqual([TASKS, false, []]);
+    await pool.close();
+  });
+
+  it('a kill loses no result that is being saved', async () => {
+    const { pool, options, allStored, afterKill } = job(undefined, { ordered: true });
+    let left: number[] = [];
+    await consume(pool, options, async (result) => {
+      if (result === 0) await allStored();
+      if (result === 30) left = await afterKill(30);
+    });
+    expect(left).toEqual(TASKS.slice(30));
+    await pool.close();
+  });
+
+  it.each([3, 39])('the next run goes on with result %i if saving it throws', async (bad) => {
+    const { pool, path, options, next } = job();
+    const save: Save = async (result) => {
+      if ((await turn(result)) === bad) throw new Error('no room');
+    };
+    await expect(consume(pool, options, save)).rejects.toThrow('no room');
+    await waitUntil(() => !existsSync(`${path}.lock`));
+    expect(sorted(await next())).toEqual(TASKS.slice(bad));
+    await pool.close();
+  });
+});
+
+it('calls of mapAsync that end out of turn count each by itself', async () => {
+  const { pool, options, next } = job();
+  const never = stuck<number>();
+  const save = mapAsync((result: number) => (result % 10 === 5 ? never.pass(result) : turn(result)), {
+    concurrency: 5,
+  });
+  await end(pool.solve(TASKS, options).pipe(save, take(36)));
+  expect(sorted(await next())).toEqual([5, 15, 25, 35]);
+  await pool.close();
+});
+
+it('results in a buffer are taken with their batch, and those that are filtered out with the next', async () => {
+  const { pool, options, next } = job(undefined, { resultCapacity: 2 });
+  const run = (bad?: number) =>
+    end(
+      pool.solve(TASKS, options).pipe(
+        filter((result) => result % 2 === 0),
+        bufferCount(6),
+        mapAsync(async (batch) => {
+          if ((await turn(batch)).includes(bad as number)) throw new Error('no room');
+          saved.push(...batch);
+        }),
+      ),
+    );
+  const saved: number[] = [];
+  await expect(run(14)).rejects.toThrow('no room');
+  await expect(run(38)).rejects.toThrow('no room');
+  await run();
+  expect([saved, await next()]).toEqual([TASKS.filter((task) => task % 2 === 0), []]);
+  await pool.close();
+});
+
+it('a task with several results is taken with the last of them', async () => {
+  const { pool, options, next } = job(function* (task: number) {
+    yield* [task, task + 0.5];
+  } as never);
+  for await (const result of pool.iterate(TASKS, { ...options, ordered: true })) if (result === 38.5) break;
+  expect(sorted(await next())).toEqual([38, 38.5, 39, 39.5]);
+  await pool.close();
+});
+
+it('each result of a window counts by itself', async () => {
+  const pool = openPool<number, number>(
+    inlineBatchWorker((tasks: number[]) => tasks),
+    {
+      size: 1,
+      window: { size: 8 },
+    },
+  );
+  const { options, next } = job(undefined, { ordered: true }, pool);
+  for await (const result of pool.iterate(TASKS, options)) if (result === 11) break;
+  expect(await next()).toEqual(TASKS.slice(11));
+  await pool.close();
+});
+
+it('a failed outcome comes again until the consumer is done with it', async () => {
+  const { pool, options } = job((task) => (task === 20 ? Promise.reject(new Error('bad')) : task));
+  const failed: unknown[] = [];
+  for (const leaves of [true, false, false]) {
+    for await (const outcome of pool.outcomes(TASKS, options)) {
+      if (outcome.status === 'failed' && failed.push(outcome.error.name) && leaves) break;
+    }
+  }
+  expect(failed).toEqual(['TaskError', 'TaskError']);
+  await pool.close();
+});
+
+it('loops that share an iterator each keep their own result', async () => {
+  const { pool, options, next } = job();
+  const results = pool.iterate(TASKS, options);
+  const fast = each(results, async () => turn());
+  let kept: number | undefined;
+  for await (const result of results) {
+    kept = result;
+    await fast;
+    break;
+  }
+  expect(await next()).toEqual([kept]);
+  await pool.close();
+});
+
+it('the next run does not wait for an iterator that was left without a word', async () => {
+  const { pool, options, allStored } = job();
+  const results = pool.iterate(TASKS, options);
+  await results.next();
+  await results.next();
+  await allStored();
+  await pool.close();
+  const other = open((task) => task);
+  expect(await lastValueFrom(other.solve(TASKS, options).pipe(toArray()))).toEqual(TASKS.slice(1));
+  await other.close();
+});
