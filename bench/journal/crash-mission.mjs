@@ -1,115 +1,123 @@
-import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { readJournal } from '../../dist/node/journal.js';
-import { allNames } from './crash-job.mjs';
+import { allNames, nameIn, tasksOf } from './crash-job.mjs';
+import { namesIn } from './crash-journal.mjs';
+import { commandOf, isCommand, runOnce } from './crash-process.mjs';
 
-const RUN = fileURLToPath(new URL('./crash-run.mjs', import.meta.url));
-/** A run that takes so many seconds hangs. Seconds in which this process was stopped itself do not count. */
-const STALL_SECONDS = 60;
+const FLIPS = fileURLToPath(new URL('./crash-flips.mjs', import.meta.url));
 
-/** The jobs take turns, so that each way meets each other one. */
-export const jobOf = (number, count) => ({
-  count,
-  children: number % 2 === 1,
-  size: number % 4 < 2 ? 1 : 4,
-  isolation: number % 8 < 4 ? 'thread' : 'process',
-  byId: number % 3 === 1,
-  ordered: number % 5 === 4,
-  syncMs: number % 7 === 6 ? 'always' : 1000,
-});
-
-const linesOf = (path) => (existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []);
+/** The whole lines of a file. */
+const linesOf = (path) => readFileSync(path, 'utf8').split('\n').slice(0, -1);
 
 /**
- * Runs a job, kills it at random moments, and starts it again until it is complete. Checks after each kill what the
- * journal holds, against what the workers and the consumer have noted.
+ * Runs a job, kills it at random moments, and starts it again until it is complete, and then once more. After each run
+ * it checks the journal against what the workers and the consumer have noted. The folder stays if something is wrong.
  *
- * @param {ReturnType<typeof jobOf>} job
- * @param {{ kills: number, random: () => number }} options `kills`: after so many, the job may finish
+ * @param {ReturnType<typeof import('./crash-job.mjs').jobOf>} kind
+ * @param {() => number} random
  */
-export async function crashMission(job, { kills, random }) {
+export async function crashMission(kind, random) {
   const folder = mkdtempSync(join(tmpdir(), 'journal-crashes-'));
-  const paths = Object.fromEntries(['journal', 'begun', 'taken'].map((name) => [name, join(folder, name)]));
+  const job = { ...kind };
+  for (const name of ['journal', 'tasks', 'begun', 'taken']) job[name] = join(folder, name);
+  writeFileSync(job.tasks, `${tasksOf(job).join('\n')}\n`);
+  for (const path of [job.begun, job.taken]) writeFileSync(path, '');
+  /** @type {string[]} */
   const violations = [];
-  const report = { kills: 0, torn: 0, again: 0, twice: 0, violations };
-  /** Tasks that had an outcome before the last kill, and tasks whose outcome the consumer had. */
-  let settled = new Set();
-  let delivered = new Set();
-  let begunBefore = 0;
-  try {
-    for (;;) {
-      // Some are killed while they start, and most while they work.
-      const startMs = random() < 0.15 ? random() * 400 : undefined;
-      const moment = report.kills < kills ? { startMs, workMs: random() * random() * 150 } : undefined;
-      const { code, stderr, wasKilled } = await runOnce({ ...job, ...paths }, moment);
-      const begun = linesOf(paths.begun);
-      for (const name of begun.slice(begunBefore)) {
-        if (delivered.has(name)) violations.push(`${name} was executed again after its outcome was delivered`);
-        else if (settled.has(name)) violations.push(`${name} was executed again after its outcome was stored`);
-      }
-      begunBefore = begun.length;
-      delivered = new Set(linesOf(paths.taken));
-      settled = await namesIn(paths.journal, violations);
-      for (const name of delivered) {
-        if (!settled.has(name)) violations.push(`the outcome of ${name} was delivered, and is not in the journal`);
-      }
-      if (wasKilled) report.kills++;
-      else if (code === 0) break;
-      else violations.push(`the run ended with ${code}: ${stderr.slice(0, 2000)}`);
-      if (violations.length > 0) return { ...report, folder };
-    }
-    const names = allNames(job);
-    for (const name of names) {
-      if (!settled.has(name)) violations.push(`${name} has no outcome`);
-      if (!delivered.has(name)) violations.push(`the result of ${name} never reached the consumer`);
-    }
-    if (settled.size !== names.length) violations.push(`${settled.size} outcomes of ${names.length} tasks`);
-    report.torn = (await readJournal(paths.journal).summary()).tornBytes;
-    report.again = linesOf(paths.begun).length - names.length;
-    report.twice = linesOf(paths.taken).length - names.length;
-    return violations.length > 0 ? { ...report, folder } : report;
-  } finally {
-    if (violations.length === 0) rmSync(folder, { recursive: true, force: true });
-  }
-}
+  const report = { kills: 0, again: 0, twice: 0, refused: 0, mended: 0, violations, folder };
+  const names = new Set(allNames(job));
+  let seen = { begun: [], taken: [], settled: new Set() };
+  let startMs = 300;
 
-/** Returns the names of the tasks that have an outcome. */
-async function namesIn(path, violations) {
-  const names = new Set();
-  if (!existsSync(path) || readFileSync(path).indexOf('\n') < 0) return names;
-  for await (const { task, results } of readJournal(path)) {
-    if (names.has(task)) violations.push(`${task} has two outcomes`);
-    if (!results[0]?.startsWith(`${task}:`)) violations.push(`${task} has the result ${results[0]?.slice(0, 20)}`);
-    names.add(task);
-  }
-  return names;
-}
-
-/**
- * Runs the job until it ends or is killed: `startMs` after the start of the process, or `workMs` after its first result.
- */
-function runOnce(job, moment) {
-  return new Promise((resolve) => {
-    const child = spawn(process.execPath, [RUN, JSON.stringify(job)], { stdio: ['ignore', 'pipe', 'pipe'] });
-    let stderr = '';
-    child.stderr.setEncoding('utf8').on('data', (text) => (stderr += text));
-    const kill = () => child.kill('SIGKILL');
-    let isMoment = false;
-    const killNow = () => {
-      isMoment = true;
-      kill();
+  /** Returns whether the job is complete. */
+  async function run({ holdsAt, ...moment } = {}) {
+    const end = await runOnce(commandOf(job), { ...job, holdsAt }, moment);
+    startMs = end.startMs ?? startMs;
+    if (end.wasKilled) report.kills++;
+    else if (end.code !== 0) violations.push(`the run ended with ${end.code}: ${end.stderr.slice(0, 2000)}`);
+    const hasJournal = existsSync(job.journal) && readFileSync(job.journal).includes('\n');
+    const before = seen;
+    seen = {
+      begun: linesOf(job.begun),
+      taken: linesOf(job.taken).map((line) => (isCommand(job) ? nameIn(line, job) : line)),
+      settled: hasJournal ? await namesIn(job.journal, job, violations) : new Set(),
     };
-    let seconds = 0;
-    const timers = [setInterval(() => ++seconds === STALL_SECONDS && kill(), 1000)];
-    if (moment?.startMs !== undefined) timers.push(setTimeout(killNow, moment.startMs));
-    child.stdout.once('data', () => moment && timers.push(setTimeout(killNow, moment.workMs)));
-    child.on('exit', (code, signal) => {
-      for (const timer of timers) clearTimeout(timer);
-      const wasKilled = signal === 'SIGKILL' && isMoment;
-      resolve({ code: code ?? signal, wasKilled, stderr });
-    });
-  });
+    violations.push(...afterRun(job, names, before, seen));
+    if (job.flips > 0 && hasJournal && violations.length === 0) await flipBits();
+    return !end.wasKilled;
+  }
+
+  async function flipBits() {
+    const { code, stdout, stderr } = await runOnce([FLIPS, `${random()}`], job);
+    if (code !== 0) return violations.push(`a run with a flipped bit ended with ${code}: ${stderr.slice(-2000)}`);
+    const found = JSON.parse(stdout);
+    report.refused += found.refused;
+    report.mended += found.mended;
+    violations.push(...found.violations);
+  }
+
+  function nextMoment() {
+    const [kind, share, other] = [random(), random(), random()];
+    // A consumer that awaits kills the process itself, while it is busy with its n-th new result.
+    const canHold = job.consumer !== 'subscribe' && !isCommand(job);
+    // The last kill comes so late that the pool can finish while the consumer holds its result.
+    const unsaved = names.size - new Set(seen.taken).size;
+    if (canHold && report.kills === job.kills - 1) return { holdsAt: Math.max(1, unsaved - Math.floor(share * 600)) };
+    // However late the first kill comes, the job is not complete.
+    const stuck = report.kills === 0 ? tasksOf(job).at(-1) : undefined;
+    // While the run starts and reads the journal.
+    if (kind < 0.15) return { startMs: (0.5 + share / 2) * startMs, stuck };
+    if (kind < 0.3 && canHold) return { holdsAt: 1 + Math.floor(share * 20) };
+    return { workMs: share * other * job.workMs, stuck };
+  }
+
+  for (let isComplete = false; !isComplete; ) {
+    isComplete = await run(report.kills < job.kills ? { ...nextMoment(), isGroup: random() < 0.5 } : undefined);
+    if (violations.length > 0) return report;
+  }
+  violations.push(...atEnd(job, names, seen));
+  report.again = seen.begun.length - names.size;
+  report.twice = seen.taken.length - names.size;
+  if (violations.length > 0) return report;
+  const { taken } = seen;
+  job.flips = 0;
+  await run();
+  if (seen.taken.join() !== taken.join()) {
+    violations.push(
+      `another run of the complete job has changed what was saved: ${taken.length} results, then ${seen.taken.length}`,
+    );
+  }
+  if (violations.length === 0) rmSync(folder, { recursive: true, force: true });
+  return report;
+}
+
+/** What is wrong after any run. */
+function* afterRun(job, names, before, { begun, taken, settled }) {
+  for (const name of begun.slice(before.begun.length)) {
+    if (before.settled.has(name)) yield `${name} was executed again after its outcome was stored`;
+  }
+  for (const name of before.settled) if (!settled.has(name)) yield `the outcome of ${name} has left the journal`;
+  const once = new Set();
+  for (const name of taken) {
+    if (!names.has(name)) yield `the consumer got the wrong result ${name}`;
+    else if (!settled.has(name)) yield `the result of ${name} was delivered, and is not in the journal`;
+    if (once.has(name) && isCommand(job)) yield `the result of ${name} is twice in the output`;
+    once.add(name);
+  }
+}
+
+/** What is wrong after the run that has completed the job. */
+function* atEnd(job, names, { taken, settled }) {
+  const saved = new Set(taken);
+  for (const name of names) {
+    if (!settled.has(name)) yield `${name} has no outcome`;
+    if (!saved.has(name)) yield `the result of ${name} is lost: the consumer has never saved it`;
+  }
+  if (settled.size !== names.size) yield `${settled.size} outcomes of ${names.size} tasks`;
+  if (!isCommand(job)) return;
+  if (readFileSync(job.taken).at(-1) !== 0x0a) yield 'the output ends with a torn line';
+  const ofScheduler = taken.filter((name) => !name.includes('/'));
+  if (job.ordered && ofScheduler.join() !== tasksOf(job).join()) yield 'the output is not in the order of the tasks';
 }

@@ -1,54 +1,69 @@
-// Kills jobs with a journal at random moments, and checks that nothing is lost and nothing is done twice.
-//   npm run chaos:journal                                1,000 kills over at least 50 jobs
-//   npm run chaos:journal -- --kills 100 --jobs 8 --seed 5 --first 9   jobs 9 to 16
+// Kills jobs with a journal at random moments, and checks that nothing is lost, wrong or done twice.
+//   npm run chaos:journal                                      1,000 kills, in all scenarios
+//   npm run chaos:journal -- --kills 100 --seed 5 --only iterate
+//   npm run chaos:journal -- --seed 5 --only iterate --first 3   from the third job of that scenario on
 import { parseArgs } from 'node:util';
-import { crashMission, jobOf } from './crash-mission.mjs';
+import { jobOf, randomFrom, SCENARIOS } from './crash-job.mjs';
+import { crashMission } from './crash-mission.mjs';
+
+function refuse(message) {
+  console.error(message);
+  process.exit(2);
+}
 
 const { values } = parseArgs({
   options: {
     kills: { type: 'string', default: '1000' },
-    jobs: { type: 'string', default: '50' },
-    tasks: { type: 'string', default: '3000' },
     seed: { type: 'string', default: '1' },
     first: { type: 'string', default: '1' },
+    only: { type: 'string' },
   },
 });
-const [kills, jobs, tasks, seed, first] = ['kills', 'jobs', 'tasks', 'seed', 'first'].map((name) => {
+const [kills, seed, first] = ['kills', 'seed', 'first'].map((name) => {
   const value = Number(values[name]);
-  if (!Number.isSafeInteger(value) || value < 1) {
-    console.error(`--${name} must be a whole number from 1: got ${values[name]}`);
-    process.exit(2);
-  }
+  if (!Number.isSafeInteger(value) || value < 1) refuse(`--${name} must be a whole number from 1: got ${values[name]}`);
   return value;
 });
-
-/** A small random number generator, so that a seed repeats the same moments. */
-function randomFrom(start) {
-  let state = start;
-  return () => {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-    return state / 2 ** 32;
-  };
+const scenarios = values.only?.split(',') ?? SCENARIOS;
+if (scenarios.some((name) => !SCENARIOS.includes(name))) {
+  refuse(`--only must be one or more of ${SCENARIOS.join(',')}: got ${values.only}`);
 }
 
-const random = randomFrom(seed);
-const total = { jobs: 0, kills: 0, tasks: 0, torn: 0, again: 0, twice: 0 };
-while (total.jobs < jobs || total.kills < kills) {
-  const number = first + total.jobs;
-  const job = jobOf(number, tasks);
-  const startedAt = performance.now();
-  const each = await crashMission(job, { kills: Math.ceil(kills / jobs), random });
-  const kind = `${job.size} × ${job.isolation}, ${job.children ? 'with children' : 'plain'}, by ${job.byId ? 'id' : 'number'}${job.ordered ? ', ordered' : ''}, sync ${job.syncMs}`;
-  const facts = `${each.kills} kills, ${each.again} tasks begun again, ${each.twice} results delivered again, ${each.torn} bytes cut off, ${((performance.now() - startedAt) / 1000).toFixed(0)} s`;
-  console.log(`job ${number} (${kind}): ${facts}`);
-  total.jobs++;
-  total.tasks += tasks;
-  for (const name of ['kills', 'torn', 'again', 'twice']) total[name] += each[name];
+const describe = ({ scenario, consumer, size, isolation, children, byId, ordered, syncMs }) =>
+  [
+    consumer !== scenario && consumer,
+    consumer === 'program' ? `${size} at a time` : `${size} × ${isolation}`,
+    children && 'with children',
+    byId ? 'by id' : 'by number',
+    ordered && 'ordered',
+    syncMs === 'always' && 'sync always',
+  ]
+    .filter(Boolean)
+    .join(', ');
+
+const number = (value) => value.toLocaleString('en');
+const facts = ({ kills, again, twice, refused, mended }) =>
+  `${number(kills)} kills, ${number(again)} tasks begun again, ${number(twice)} results delivered again` +
+  (refused + mended > 0 ? `, ${number(refused)} flipped bits refused and ${number(mended)} mended` : '');
+
+const total = { kills: 0, again: 0, twice: 0, refused: 0, mended: 0 };
+let jobs = 0;
+for (; total.kills < kills; jobs++) {
+  const scenario = scenarios[jobs % scenarios.length];
+  const round = first + Math.floor(jobs / scenarios.length);
+  // A job is the same whichever others run. Where exactly a kill hits also depends on the machine.
+  const random = randomFrom(`${seed} ${scenario} ${round}`);
+  const job = jobOf(scenario, random);
+  // Few kills are shared among the scenarios.
+  job.kills = Math.min(job.kills, Math.ceil(kills / scenarios.length), kills - total.kills);
+  const each = await crashMission(job, random);
+  for (const name of Object.keys(total)) total[name] += each[name];
+  const progress = `${total.kills} of ${kills}, ${Math.round(performance.now() / 1000)} s`;
+  console.log(`[${progress}] ${scenario} ${round} (${describe(job)}): ${facts(each)}`);
   if (each.violations.length === 0) continue;
   for (const violation of each.violations.slice(0, 20)) console.log(`→ ${violation}`);
-  console.log(`FAILED: job ${number} with seed ${seed}; what it has left: ${each.folder}`);
+  console.log(`FAILED: --seed ${seed} --only ${scenario} --first ${round}; what it has left: ${each.folder}`);
   process.exit(1);
 }
-console.log(
-  `passed: ${total.kills} kills over ${total.jobs} jobs; no outcome was lost, no task with an outcome was executed again, each task has one record. ${total.again.toLocaleString('en')} tasks without an outcome were begun again, ${total.twice.toLocaleString('en')} results of the last moments were delivered twice`,
-);
+console.log(`passed: ${jobs} jobs, ${facts(total)}`);
+console.log('No result was lost or wrong, no task was a dead letter, and no output had a result twice.');

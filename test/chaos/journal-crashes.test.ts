@@ -1,14 +1,22 @@
 import { expect, it } from 'vitest';
-import { crashMission, jobOf } from '../../bench/journal/crash-mission.mjs';
+import { jobOf, randomFrom } from '../../bench/journal/crash-job.mjs';
+import { crashMission } from '../../bench/journal/crash-mission.mjs';
 
 // `npm run chaos:journal` does this with 1,000 kills.
 it.each([
-  ['threads, found by number, with child tasks', 3],
-  ['processes, ordered', 14],
-])('a job that is killed again and again loses nothing and does nothing twice: %s', async (_, number) => {
-  let moment = 0;
-  const random = () => (moment = (moment + 0.37) % 1);
-  const { violations, kills } = await crashMission(jobOf(number, 400), { kills: 4, random });
+  ['subscribe', { children: true, byId: false }],
+  ['subscribe', { isolation: 'process', ordered: true }],
+  ['iterate', { count: 50, kills: 1 }],
+  ['transform', {}],
+  ['mapAsync', {}],
+  ['output', {}],
+  ['program', { count: 40 }],
+  ['large', { count: 8 }],
+  ['flips', { count: 100, kills: 1, flips: 12 }],
+])('a job that is killed again and again loses nothing and gives nothing wrong: %s %j', async (scenario, changes) => {
+  const random = randomFrom(`1 ${scenario}`);
+  const small = { count: 400, size: 2, kills: 2, workMs: 30 };
+  const { violations, kills } = await crashMission({ ...jobOf(scenario, random), ...small, ...changes }, random);
   expect(violations).toEqual([]);
   expect(kills).toBeGreaterThan(0);
 });
