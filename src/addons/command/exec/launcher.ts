@@ -63,19 +63,22 @@ class Command {
       this.exit = { exitCode: exitCode ?? undefined, signal: signal ?? undefined };
       this.wake();
     });
-    for (const [at, pipe] of pipes.entries()) {
-      pipe
-        .read(at === 0 ? child.stdout : child.stderr)
-        .on('data', (chunk: Uint8Array) => this.keep(at as 0 | 1, chunk))
-        .on('end', () => this.wake());
-    }
-    this.send();
+    for (const [at, own] of [child.stdout, child.stderr].entries())
+      pipes[at]?.begin(
+        own,
+        (chunk) => this.keep(at as 0 | 1, chunk),
+        () => this.wake(),
+      );
     return child;
   }
 
   private async watch(child: ChildProcess, timeout: number | undefined): Promise<CommandEnd> {
     const timer = timeout === undefined ? undefined : setTimeout(() => this.stop('timeout'), timeout);
-    while (!this.exit && !this.stopped) await new Promise<void>((resolve) => (this.wake = resolve));
+    const hasEnded = (): boolean => this.exit !== undefined || this.stopped !== undefined;
+    // A short command costs one message. Of a longer one, the run must know the pid in case this process is lost.
+    if (!(await this.within(POLL_MS, hasEnded))) this.send();
+    for (const pipe of this.pipes) pipe.read();
+    while (!hasEnded()) await new Promise<void>((resolve) => (this.wake = resolve));
     clearTimeout(timer);
     const family = new ProcessFamily(child.pid as number);
     const isOver = (): boolean =>
@@ -117,6 +120,9 @@ class Command {
     process.send?.(message, () => undefined);
   }
 }
+
+// To ask whether a group is gone throws an error, for each command.
+Error.stackTraceLimit = 0;
 
 const commands = new Map<number, Command>();
 let env: NodeJS.ProcessEnv = {};

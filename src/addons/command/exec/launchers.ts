@@ -29,6 +29,8 @@ interface Launcher {
 
 /** From the folder of the chunks, where the build puts this code. */
 const LAUNCHER = '../command/launcher.js';
+/** A fork takes longer with each page and each thread. The optimiser would add more of both than it saves. */
+const SMALL = ['--max-semi-space-size=1', '--no-opt', '--single-threaded'];
 
 /** Runs programs in launcher processes, which are started as they are needed. */
 export class Launchers {
@@ -79,7 +81,7 @@ export class Launchers {
   private start(): Launcher {
     const { bun, deno } = process.versions;
     const child = fork(fileURLToPath(new URL(LAUNCHER, import.meta.url)), {
-      execArgv: bun || deno ? [] : ['--max-semi-space-size=1'],
+      execArgv: bun || deno ? [] : SMALL,
       env: { ...process.env, NODE_OPTIONS: '' },
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       serialization: 'advanced',
