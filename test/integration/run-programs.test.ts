@@ -15,7 +15,11 @@ describe('rearguard run -- PROGRAM', () => {
     const args = ['run', '-0k', 'dead', '--journal', 'job', '--resume', '--', 'printf', '%s\\0'];
     expect(await buffer(startCommand(args, folder).stdout)).toEqual(names);
     expect(await buffer(startCommand(['journal', 'job', '--results'], folder).stdout)).toHaveLength(names.length);
-    expect(await runCommand(args, '', folder)).toEqual({ code: 0, stdout: '', stderr: '' });
+    expect(await runCommand(args, '', folder)).toEqual({
+      code: 0,
+      stdout: '',
+      stderr: expect.stringContaining('9 done'),
+    });
     expect((await runCommand(args.with(-1, 'other'), '', folder)).stderr).toContain('printf other');
   });
 
