@@ -71,14 +71,15 @@ function partsOf(root: unknown): unknown[] {
   const parts = [show(root)];
   for (const [part] of numbers) {
     if (typeof part !== 'object' || part === null) continue;
-    parts.push(Object.getPrototypeOf(part));
+    // An object without a prototype gets the usual one when it travels.
+    const prototype: object = Object.getPrototypeOf(part) ?? Object.prototype;
+    parts.push(prototype);
     if (ArrayBuffer.isView(part))
       parts.push(Buffer.from(part.buffer, part.byteOffset, part.byteLength).toString('hex'));
     else if (part instanceof ArrayBuffer) parts.push(Buffer.from(part).toString('hex'));
     else if (part instanceof Map || part instanceof Set) parts.push([...part.entries()].flat().map(show));
     else {
-      const unbox = (Object.getPrototypeOf(part) as object).valueOf;
-      parts.push(part instanceof RegExp ? String(part) : show(unbox.call(part)));
+      parts.push(part instanceof RegExp ? String(part) : show(prototype.valueOf.call(part)));
       const names = Object.getOwnPropertyNames(part);
       for (const name of part instanceof Error ? names.sort() : names) parts.push(name, show(Reflect.get(part, name)));
     }

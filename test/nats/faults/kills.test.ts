@@ -12,10 +12,12 @@ expectNoChildLeft();
 
 it('gives what a killed host had to another', async () => {
   const run = distributed(server().url, { tasks: TASKS, ms: MS });
-  const [first] = [run.host(), run.host()];
+  const first = run.host();
   const controller = run.controller();
-  await taken(controller, 50);
+  // A host that starts late may find no task left, so the other one comes second.
   await busy(first);
+  run.host();
+  await taken(controller, 50);
   await first.kill();
   await complete(controller);
   expectExact(run, TASKS);

@@ -153,7 +153,7 @@ describe('fromDemand', () => {
           expect(run.breaches).toEqual([]);
           expect(run.ending).toBeUndefined();
           expect(run.values).toEqual(run.values.map((_, n) => n));
-          while (made < told) produce(told);
+          for (vi.runAllTimers(); made < told; vi.runAllTimers()) produce(told);
           expect(run.delivered).toBe(run.requested);
         },
       ),
