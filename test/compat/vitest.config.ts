@@ -15,6 +15,8 @@ export default defineConfig({
     hookTimeout: 600_000,
     expect: { poll: { timeout: 120_000 } },
     maxWorkers: 3,
+    // Each process that starts would read these certificates. Only npm needs them.
+    env: { NODE_EXTRA_CA_CERTS: '', CA_CERTS_FOR_NPM: process.env.NODE_EXTRA_CA_CERTS ?? '' },
     projects: PROJECTS.map((name) => ({
       extends: true,
       test: {

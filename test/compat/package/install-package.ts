@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ROOT } from '../../support/programs.js';
-import { userEnvironment } from './user-environment.js';
+import { npmEnvironment } from './user-environment.js';
 
 /** Makes a project that has the packed package as its user gets it, and more packages. Returns its folder. */
 export async function installPackage(name: string, ...more: readonly string[]): Promise<string> {
   const home = realpathSync(mkdtempSync(join(tmpdir(), `rearguard-${name}-`)));
   const npm = async (...args: string[]): Promise<string> =>
-    (await promisify(execFile)('npm', args, { cwd: home, env: userEnvironment() })).stdout;
+    (await promisify(execFile)('npm', args, { cwd: home, env: npmEnvironment() })).stdout;
   const tarball = await npm('pack', ROOT, '--ignore-scripts', '--silent');
   writeFileSync(join(home, 'package.json'), '{ "private": true, "type": "module" }');
   const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', '--no-package-lock'];

@@ -7,7 +7,7 @@ import { basename, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ROOT } from '../../support/programs.js';
-import { userEnvironment } from './user-environment.js';
+import { npmEnvironment, userEnvironment } from './user-environment.js';
 
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
 const NOT_IN_A_CHECKOUT = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.cache']);
@@ -27,7 +27,7 @@ afterAll(() => rmSync(home, { recursive: true, force: true }));
 /** Runs a command of the README in the folder where the newcomer is, and returns all that it prints. */
 async function type(command: string): Promise<string> {
   expect(readme, 'the README shows this command').toContain(command);
-  const env = { ...userEnvironment(), npm_config_yes: 'true', npm_config_prefer_offline: 'true' };
+  const env = { ...npmEnvironment(), npm_config_yes: 'true', npm_config_prefer_offline: 'true' };
   const { stdout, stderr } = await promisify(exec)(command, { cwd: folder, env, maxBuffer: 2 ** 26 });
   return stdout + stderr;
 }

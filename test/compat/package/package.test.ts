@@ -8,7 +8,7 @@ import { build as buildForNode } from 'esbuild';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from '../../support/programs.js';
-import { userEnvironment } from './user-environment.js';
+import { npmEnvironment } from './user-environment.js';
 
 const TSC = join(ROOT, 'node_modules/@typescript/native/bin/tsc');
 const NAMES: Record<string, readonly string[]> = {
@@ -47,7 +47,7 @@ const WAYS = [
   ['require', ['--no-experimental-require-module']],
 ] as const;
 
-const env = userEnvironment();
+const env = npmEnvironment();
 
 let home: string;
 let packed: string[];

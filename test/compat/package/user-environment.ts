@@ -6,3 +6,9 @@ export const userEnvironment = (): NodeJS.ProcessEnv =>
         !/^(VITEST|NODE_(ENV|OPTIONS)|npm_(package|lifecycle|config_local_prefix|config_dry_run)|INIT_CWD)/.test(name),
     ),
   );
+
+/** The same, for commands that ask the registry. */
+export const npmEnvironment = (): NodeJS.ProcessEnv => ({
+  ...userEnvironment(),
+  NODE_EXTRA_CA_CERTS: process.env.CA_CERTS_FOR_NPM,
+});
