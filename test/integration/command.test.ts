@@ -68,7 +68,11 @@ describe('rearguard run', () => {
     expect(code).toBe(1);
     expect(parse(stdout)).toEqual([
       { task: good, result: 5 },
-      { task: bad, error: { name: 'TypeError', message: 'no' }, attempts: 2 },
+      {
+        task: bad,
+        error: { name: 'TypeError', message: 'no', at: expect.stringMatching(/any.worker.mjs:\d+:\d+$/) },
+        attempts: 2,
+      },
     ]);
   });
 

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { closeSync, fstatSync, ftruncateSync, openSync, realpathSync, statSync, unlinkSync } from 'node:fs';
 import type { DeadLetter } from '../../../base/contract/outcome.js';
-import { withPlace } from '../../monitor/report/error-place.js';
+import { errorPlace, withPlace } from '../../monitor/report/error-place.js';
 import { UsageError } from '../command-line.js';
 import { type RawText, rawBytes } from '../exec/raw-text.js';
 import { STDIN } from './input-files.js';
@@ -19,7 +19,7 @@ const MOST_TEXT = 100;
 const short = (text: string): string => (text.length > MOST_TEXT ? `${text.slice(0, MOST_TEXT)}…` : text);
 
 const letter = (task: string, error: Error, attempts: number): string =>
-  `{"task":${task},"error":${jsonLine(plainError(error))},"attempts":${attempts}}`;
+  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}}`;
 
 /** Tells of each task that has failed and of each broken line: on stderr, in the dead letter file, among the outcomes. */
 export class Failures {
