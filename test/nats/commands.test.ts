@@ -84,6 +84,14 @@ describe('rearguard run --nats', () => {
 });
 
 describe('rearguard host', () => {
+  it('gives back a task whose program was killed by the signal that interrupts the host', async () => {
+    const interrupted = host('signalled', 'interrupted-program', '--setup-data true');
+    const run = runCommand(argsOf('run', 'signalled', ''), '7\n');
+    expect((await interrupted.ended).code).toBe(0);
+    host('signalled', 'interrupted-program', '--setup-data false');
+    expect(await run).toMatchObject({ code: 0, stdout: '7\n' });
+  });
+
   it.each([
     ['forgets-to-expose', 1, 'exposeSolver'],
     ['no-such', 2, 'there is no worker file'],

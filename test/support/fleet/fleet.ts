@@ -15,6 +15,8 @@ export interface Chore {
   readonly ms?: number;
   /** So many attempts throw, or hang. A generator gives one value before. */
   readonly fails?: number;
+  /** Each attempt on this host does so. */
+  readonly failsOn?: string;
   readonly hangs?: 'until aborted' | 'for ever' | undefined;
   readonly values?: number;
   readonly children?: readonly Chore[];
@@ -147,7 +149,16 @@ export class Fleet {
   }
 
   private async *solve(chore: Chore, context: Context, host: string): AsyncGenerator<string> {
-    const { name, ms = 0, fails = 0, hangs, values, children = [], padding = '' } = chore;
+    const {
+      name,
+      ms = 0,
+      failsOn,
+      fails = host === failsOn ? Number.POSITIVE_INFINITY : 0,
+      hangs,
+      values,
+      children = [],
+      padding = '',
+    } = chore;
     const { attempt, signal, workerId } = context;
     const execution = { chore, host, workerId, attempt, from: Date.now(), to: Number.POSITIVE_INFINITY };
     if (!this.killed.has(host)) this.executions.push(execution);

@@ -3,6 +3,7 @@ import { distinctUntilChanged, map, of } from 'rxjs';
 import { drainOn, signals } from '#platform';
 import type { HostStatus } from '../../../base/contract/pool-status.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
+import type { HostLifecycle } from '../../nats/host/host-lifecycle.js';
 import type { WorkerHost } from '../../nats/host/host-types.js';
 import { serveWorkers } from '../../nats/serve-workers.js';
 import { printFailure } from '../print-failure.js';
@@ -41,7 +42,12 @@ async function serve(args: readonly string[]): Promise<void> {
   printPhases(host);
   host.logs$.subscribe(({ stream, text }) => process[stream].write(`${text}\n`));
   drainOn(
-    { isOn$: of(true), drain: () => void host.close(), terminate: (reason) => void host.terminate(reason) },
+    {
+      isOn$: of(true),
+      observe: (observer) => (host as HostLifecycle).observe(observer),
+      drain: () => void host.close(),
+      terminate: (reason) => void host.terminate(reason),
+    },
     { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT'] },
     signals,
   );

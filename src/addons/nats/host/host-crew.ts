@@ -26,6 +26,7 @@ import {
   windowLinks,
 } from '../../../pool/extension.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
+import { DoubtedAnswers } from './doubted-answers.js';
 import { newHostWorker } from './host-model.js';
 import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';
 import { TaskRelay } from './task-relay.js';
@@ -50,6 +51,7 @@ export class HostCrew implements CrewEvents {
   readonly membership: PoolMembership = new PoolMembership();
   readonly logs$: Subject<LogLine> = new Subject();
   readonly counts = { done: 0, failed: 0, redelivered: 0, busyMs: 0, lostWorkers: 0 };
+  readonly answers: DoubtedAnswers = new DoubtedAnswers((...answer) => this.take(...answer));
   /** A worker has been ready. */
   isReady = false;
   /** No worker can be started at present. */
@@ -121,6 +123,10 @@ export class HostCrew implements CrewEvents {
   }
 
   frame(id: WorkerId, frame: UpFrame): void {
+    this.answers.receive(id, frame);
+  }
+
+  private take(id: WorkerId, frame: UpFrame, isInterrupted: boolean): void {
     const { relay, counts } = this;
     const worker = relay.scheduler.workers.get(id);
     if (frame.type === 'ready') relay.scheduler.workers.set(id, newHostWorker(id, this.options.recycle.afterTasks));
@@ -133,11 +139,12 @@ export class HostCrew implements CrewEvents {
         frame.failed?.filter((at) => restMsOf(frame.values[at] as EncodedError) === undefined).length ?? 0;
       counts.busyMs += frame.ranMs;
     }
-    if (worker) relay.receive(worker, frame);
+    if (worker) relay.receive(worker, frame, isInterrupted);
     this.update();
   }
 
   lost(id: WorkerId, loss: Loss, running: readonly RunningLease[] | undefined): void {
+    this.answers.release(id, true);
     const { reason, cause } = loss;
     const worker = this.relay.scheduler.workers.get(id);
     const { counts } = this;
@@ -166,6 +173,7 @@ export class HostCrew implements CrewEvents {
   }
 
   workerExited(id: WorkerId, replaced: boolean): void {
+    this.answers.release(id, true);
     const worker = this.relay.scheduler.workers.get(id);
     this.observers.workerLeft(id);
     if (worker) this.relay.workerLost(worker, forcedLoss('was stopped'), []);

@@ -2,6 +2,7 @@
 import { type Observable, Subject } from 'rxjs';
 import type { Broker, Connector } from '../../../base/contract/broker.js';
 import type { LogLine } from '../../../base/contract/log-line.js';
+import type { Observer } from '../../../base/contract/pool-observer.js';
 import type { HostDetails, HostPhase, HostStatus } from '../../../base/contract/pool-status.js';
 import type { Quorum } from '../../../base/contract/quorum.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
@@ -101,6 +102,13 @@ export class HostLifecycle implements WorkerHost {
   terminate(reason: unknown = 'the host was terminated'): Promise<void> {
     this.isTerminated = true;
     return this.leave(typeof reason === 'string' ? reason : describeThrown(reason));
+  }
+
+  /** For the command, which knows of signals. */
+  observe({ doubt }: Observer): () => void {
+    const { answers } = this.crew;
+    answers.doubt = doubt;
+    return () => (answers.doubt = undefined);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -85,12 +85,12 @@ export class TaskRelay {
     this.review.disarm();
   }
 
-  /** Takes a frame of a worker. */
-  receive(worker: HostWorker, frame: UpFrame): void {
+  /** Takes a frame of a worker. @param isInterrupted - a signal may have caused its failures, so those tasks go back */
+  receive(worker: HostWorker, frame: UpFrame, isInterrupted: boolean): void {
     worker.lastAnswerAt = this.config.clock.now();
     worker.isBlocked = false;
     this.reviewLater(worker.lastAnswerAt);
-    if (frame.type === 'outcomes') this.answered(worker, frame);
+    if (frame.type === 'outcomes') this.answered(worker, frame, isInterrupted);
     else if (frame.type === 'returned') {
       this.returned(worker, frame.leases);
       for (const slot of worker.asking.splice(0)) endReturn(slot);
@@ -233,10 +233,17 @@ export class TaskRelay {
     handoff?.started(size === 1 && worker.batches.length === 1 && this.scheduler.active.size === 1, clock.now());
   }
 
-  private answered(worker: HostWorker, frame: OutcomesFrame): void {
+  private answered(worker: HostWorker, frame: OutcomesFrame, isInterrupted: boolean): void {
     this.config.handoff?.answered(worker.id, worker.lastAnswerAt);
-    for (const span of spansOf(worker, frame.leases, frame.values.length, this.config.hasWindows())) {
-      this.config.logs?.finishLines(worker.id, span.batch.first + span.position, span.count);
+    const spans = spansOf(worker, frame.leases, frame.values.length, this.config.hasWindows());
+    for (const span of isInterrupted && !frame.isFailedWindow ? spans.flatMap(singly) : spans) {
+      const { batch, position, at } = span;
+      this.config.logs?.finishLines(worker.id, batch.first + position, span.count);
+      const mayGoBack = isInterrupted && batch.slot.state === 'open' && !batch.message.isOnce;
+      if (mayGoBack && (frame.isFailedWindow || frame.failed?.includes(at))) {
+        this.giveBack(span);
+        continue;
+      }
       if (span.batch.slot.state === 'open') sendOutcomes(span, frame);
       this.settle(span);
     }
@@ -356,6 +363,9 @@ export class TaskRelay {
     this.scheduler.update(slot);
   }
 }
+
+const singly = ({ batch, position, at, count }: Span): Span[] =>
+  Array.from({ length: count }, (_, i) => ({ batch, position: position + i, at: at + i, count: 1 }));
 
 const wholeOf = (batch: Batch): Span => ({ batch, position: 0, at: 0, count: batch.open });
 
