@@ -81,6 +81,22 @@ describe('rearguard run -- PROGRAM', () => {
     expect(readFileSync(join(folder, 'out'), 'utf8')).toBe('abc');
   });
 
+  it('fails only the command that kills the process which has started it', async () => {
+    // There are more commands than launchers. The others go on until the bad one has run a second time.
+    const others = Array.from({ length: 16 }, (_, number) => `${number}\n`).join('');
+    const wait = (test: string) => `until ${test}; do sleep 0.05; done`;
+    const killer = `${wait('[ $(wc -l < here) -ge 17 ]')}; echo x >> again; kill -9 $PPID`;
+    const script = `echo >> here; if [ {} = bad ]; then ${killer}; else ${wait('[ $(grep -c . again) -ge 2 ]')}; echo {}; fi`;
+    const folder = temporaryFolder();
+    writeFileSync(join(folder, 'again'), '');
+    const args = ['run', '-j17', '-k', '--shell', '--', script];
+    expect(await runCommand(args, `bad\n${others}`, folder)).toEqual({
+      code: 1,
+      stdout: others,
+      stderr: 'rearguard run: "bad": the process that starts the commands was killed by SIGKILL\n',
+    });
+  });
+
   it('starts no command after a failure, with --halt', async () => {
     const { code, stdout } = await runCommand(
       ['run', '-j1', '--halt', '--shell', '--', 'echo {}; exit {}'],

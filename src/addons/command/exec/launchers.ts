@@ -18,13 +18,15 @@ interface Running {
   pid: number | undefined;
   readonly stdout: Uint8Array[];
   readonly stderr: Uint8Array[];
-  end(how: Omit<Ended, keyof Output>): void;
+  end(how: Omit<Ended, keyof Output>, isAmongOthers?: boolean): void;
 }
 
 interface Launcher {
   readonly child: ChildProcess;
   readonly running: Map<number, Running>;
   readonly gone: Promise<void>;
+  /** It is for one command, and ends with it. */
+  readonly isPrivate: boolean;
 }
 
 /** From the folder of the chunks, where the build puts this code. */
@@ -37,6 +39,7 @@ export class Launchers {
   private readonly all = new Set<Launcher>();
   private readonly most: number;
   private nextId = 0;
+  private isStopped = false;
 
   constructor(most: number) {
     this.most = most;
@@ -48,13 +51,16 @@ export class Launchers {
   }
 
   /** Resolves when the program and its children have ended. @param timeout - in ms */
-  run(argv: readonly string[], timeout: number | undefined): Promise<Ended> {
-    const { child, running } = this.leastBusy();
+  run(argv: readonly string[], timeout: number | undefined, isAlone = false): Promise<Ended> {
+    const { child, running } = isAlone ? this.start(true) : this.leastBusy();
     const id = this.nextId++;
     return new Promise((resolve) => {
       const [stdout, stderr]: [Uint8Array[], Uint8Array[]] = [[], []];
-      const end: Running['end'] = (how) => {
+      const end: Running['end'] = (how, isAmongOthers) => {
         running.delete(id);
+        if (isAlone && child.connected) child.disconnect();
+        // Any of them may have killed the launcher. Alone, only that one fails.
+        if (isAmongOthers && !this.isStopped) return resolve(this.run(argv, timeout, true));
         resolve({ ...how, stdout: Buffer.concat(stdout), stderr: Buffer.concat(stderr) });
       };
       running.set(id, { pid: undefined, stdout, stderr, end });
@@ -64,21 +70,24 @@ export class Launchers {
 
   /** Ends all commands that run. */
   stop(): void {
+    this.isStopped = true;
     for (const { child, running } of this.all) for (const id of running.keys()) send(child, { type: 'stop', id });
   }
 
   /** Resolves when no command and no launcher is left. */
   async close(): Promise<void> {
+    this.isStopped = true;
     for (const { child } of this.all) if (child.connected) child.disconnect();
     await Promise.all([...this.all].map(({ gone }) => gone));
   }
 
   private leastBusy(): Launcher {
-    const [least] = [...this.all].sort((a, b) => a.running.size - b.running.size);
-    return least && (least.running.size === 0 || this.all.size >= this.most) ? least : this.start();
+    const shared = [...this.all].filter(({ isPrivate }) => !isPrivate);
+    const [least] = shared.sort((a, b) => a.running.size - b.running.size);
+    return least && (least.running.size === 0 || shared.length >= this.most) ? least : this.start(false);
   }
 
-  private start(): Launcher {
+  private start(isPrivate: boolean): Launcher {
     const { bun, deno } = process.versions;
     const child = fork(fileURLToPath(new URL(LAUNCHER, import.meta.url)), {
       execArgv: bun || deno ? [] : SMALL,
@@ -93,10 +102,11 @@ export class Launchers {
       child.on('exit', (code, signal) => resolve(signal ? `was killed by ${signal}` : `exited with code ${code}`));
     }).then((lost) => {
       this.all.delete(launcher);
+      const isAmongOthers = running.size > 1 && child.signalCode !== null;
       for (const { pid, end } of running.values()) {
         // One that exits in order has ended its commands.
         if (pid !== undefined && child.exitCode !== 0) new ProcessFamily(pid).signal('SIGKILL');
-        end({ lost });
+        end({ lost }, isAmongOthers);
       }
     });
     child.on('message', ({ id, pid, stdout, stderr, end }: FromLauncher) => {
@@ -108,7 +118,7 @@ export class Launchers {
       if (end) command.end(end);
     });
     send(child, { type: 'environment', env: { ...process.env } });
-    const launcher = { child, running, gone };
+    const launcher = { child, running, gone, isPrivate };
     this.all.add(launcher);
     return launcher;
   }
