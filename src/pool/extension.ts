@@ -31,6 +31,7 @@ export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/time
 export { PoolMembership } from '../quorum/pool-members.js';
 export type { MemberHandle } from '../quorum/quorum-members.js';
 export { makeSink, type ResultConsumer } from '../results/make-sink.js';
+export { orderedSink } from '../results/ordered-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { RetryAfterError } from '../worker/retry-after-error.js';
 export { selectSolver } from '../worker/select-solver.js';

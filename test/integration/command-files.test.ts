@@ -118,6 +118,13 @@ describe('the results of a run with a journal', () => {
     expect(readFileSync(join(folder, 'dead'), 'utf8')).toMatch(/^.+\n$/);
   });
 
+  it('fail if they cannot be printed, and a resumed run knows that', async () => {
+    const run = 'rearguard run "$ECHO" tasks --size 1 --isolation process --journal j --resume; echo $?';
+    const { stdout, stderr } = await shell(`${run}; ${run}`, { tasks: '{"wants":"circle"}\n2\n' });
+    expect(stdout).toBe('2\n1\n1\n');
+    expect(stderr).toMatch(/the result is no JSON: it contains itself.*1 task failed in earlier runs/s);
+  });
+
   it.each([
     ['--output f', '--output needs --journal FILE'],
     ['--output f --journal j --resume', 'it is not empty, and the journal j is new'],

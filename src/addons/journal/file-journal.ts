@@ -69,7 +69,7 @@ export interface FileJournal extends Journal {
   compact(): Promise<void>;
 }
 
-const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
+const RULES: Rules<Omit<JournalSettings, 'path' | 'disk' | 'wrap'>> = {
   replay: or(oneOf('none', 'results'), 'none'),
   retryFailed: or(flag, false),
   repeatedIds: or(oneOf('error', 'skip'), 'error'),
@@ -120,13 +120,18 @@ export function fileJournal(path: string, options?: FileJournalOptions): FileJou
   return journalOn(DISK, path, options);
 }
 
-/** Like `fileJournal`, on a disk of your own. */
-export function journalOn(disk: Disk, path: string, options?: FileJournalOptions): FileJournal & StreamJournal {
+/** Like `fileJournal`, on a disk of your own. See `JournalSettings.wrap`. */
+export function journalOn(
+  disk: Disk,
+  path: string,
+  options?: FileJournalOptions,
+  wrap?: JournalSettings['wrap'],
+): FileJournal & StreamJournal {
   const checkedPath = need<string>('the path of a file', (given) => typeof given === 'string' && given !== '')(
     path,
     'path',
   );
-  const settings: JournalSettings = { ...checkAll(options, RULES), path: checkedPath, disk };
+  const settings: JournalSettings = { ...checkAll(options, RULES), path: checkedPath, disk, wrap };
   return {
     path: checkedPath,
     job: settings.job,

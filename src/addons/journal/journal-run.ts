@@ -47,6 +47,8 @@ export interface JournalSettings {
   readonly repeatedIds: 'error' | 'skip';
   readonly syncMs: number | 'always';
   readonly disk: Disk;
+  /** Changes what receives the stored outcomes. Its `check` is asked before one is stored. */
+  readonly wrap?: ((make: MakeSink) => MakeSink) | undefined;
 }
 
 /** What the consumer has taken is written down after this time. After a crash it may get the outcomes of this time again. */
@@ -130,7 +132,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     this.events = events;
     this.keepsFailures =
       target.wanted === 'outcomes' || (this.options.deadLetters ?? this.options.onOutcome) !== undefined;
-    return new JournalSink(this, make, target, events);
+    return new JournalSink(this, this.settings.wrap?.(make) ?? make, target, events);
   }
 
   append(text: string | Uint8Array, stored: () => void): void {

@@ -75,6 +75,7 @@ export class JournalSink implements ResultSink {
   }
 
   check(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
+    this.inner.check?.(task, result, children, isPart);
     this.texts.check(task, this.storedValue(task), result, children, isPart);
   }
 

@@ -72,4 +72,9 @@ describe('a result', () => {
     expect(() => jsonLine(part)).toThrow('it contains itself');
     expect(taskLine(part)).toBe('"a task that is no JSON: it contains itself"');
   });
+
+  it('has a limit of depth that does not depend on the stack', () => {
+    expect(jsonLine(JSON.parse(nested(2_000)))).toBe(nested(2_000));
+    expect(() => jsonLine(JSON.parse(nested(2_001)))).toThrow('nested more than 2000 levels deep');
+  });
 });

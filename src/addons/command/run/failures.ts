@@ -5,7 +5,7 @@ import { errorPlace, withPlace } from '../../monitor/report/error-place.js';
 import { UsageError } from '../command-line.js';
 import { type RawText, rawBytes } from '../exec/raw-text.js';
 import { STDIN } from './input-files.js';
-import { jsonLine, plainError, taskLine } from './json-line.js';
+import { jsonLine, noJsonError, plainError, taskLine } from './json-line.js';
 import { AppendedFile, type OutputFile, ReplayedFile } from './output-files.js';
 import type { RunArguments } from './run-arguments.js';
 import { hasContent, noteOf } from './run-files.js';
@@ -63,8 +63,7 @@ export class Failures {
 
   /** The task was solved, but its result cannot be written. The promise resolves once that is told. */
   unwritable(task: unknown, cause: Error): Promise<void> | undefined {
-    const error = new Error(`the result is no JSON: ${cause.message.split('\n')[0]}`);
-    return this.task({ task, error, attempts: 1 });
+    return this.task({ task, error: noJsonError(cause), attempts: 1 });
   }
 
   line({ at, input, error }: BrokenLine): void {

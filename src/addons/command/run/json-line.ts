@@ -5,6 +5,8 @@ import { originalError } from '../../../base/errors/original-error.js';
 
 /** Deeper values take the slow way, because a circle has no end. */
 const PLAIN_DEPTH = 32;
+/** Without a limit, it would depend on the stack whether a value can be printed. */
+const MOST_DEPTH = 2_000;
 
 /**
  * A value as one line of JSON. What `JSON.stringify` would drop or garble is written in the closest form:
@@ -17,6 +19,13 @@ const PLAIN_DEPTH = 32;
  */
 export const jsonLine = (value: unknown): string =>
   (isPlain(value, PLAIN_DEPTH) ? JSON.stringify(value) : textOf(value, new Set())) ?? 'null';
+
+/** Throws what `jsonLine` would, and is cheap for plain values. */
+export const checkLine = (value: unknown): void =>
+  void (isPlain(value, PLAIN_DEPTH) || bytesOf(value) || jsonLine(value));
+
+/** The error of a task whose result has made `jsonLine` throw. */
+export const noJsonError = (cause: Error): Error => new Error(`the result is no JSON: ${cause.message.split('\n')[0]}`);
 
 /** Text and bytes as they are, and any other value as one line of JSON. */
 export const plainLine = (value: unknown): string | Uint8Array =>
@@ -48,6 +57,7 @@ function textOf(value: unknown, around: Set<unknown>): string | undefined {
   if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (around.has(value)) throw new TypeError('it contains itself');
+  if (around.size === MOST_DEPTH) throw new RangeError(`it is nested more than ${MOST_DEPTH} levels deep`);
   const form = closestForm(value);
   if (typeof form !== 'object') return textOf(form, around);
   around.add(value);

@@ -5,7 +5,8 @@ import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import { PoolClosedError } from '../../../base/errors/error-classes.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
 import { drainOnSignals, type WorkerPool, workerPool } from '../../../pool/extension.js';
-import { fileJournal } from '../../journal/file-journal.js';
+import { journalOn } from '../../journal/file-journal.js';
+import { DISK } from '../../journal/journal-file.js';
 import { readJournal } from '../../journal/read-journal.js';
 import { UsageError } from '../command-line.js';
 import { CommandSolver } from '../exec/command-solver.js';
@@ -13,6 +14,7 @@ import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
 import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
 import { jsonLine, plainLine } from './json-line.js';
+import { printingSink } from './printing-sink.js';
 import type { RunArguments } from './run-arguments.js';
 import { checkDistinct, hasContent, openResults, removeNotes } from './run-files.js';
 import { RunScreen } from './run-screen.js';
@@ -157,7 +159,8 @@ const fieldOptions = ({ key, priority }: RunArguments): Pick<SolveOptions<unknow
   ...(priority !== undefined && { priority: (task) => Number(fieldOf(task, priority)) }),
 });
 
-function journalOptions({ journal, id, output }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
+function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
+  const { journal, id, output } = given;
   if (!journal) return {};
   const { file, resume, ...options } = journal;
   if (!resume && hasContent(file)) {
@@ -165,7 +168,7 @@ function journalOptions({ journal, id, output }: RunArguments): Pick<SolveOption
   }
   // The file of the results is checked against all that the journal has.
   if (output !== undefined) Object.assign(options, { replay: 'results' });
-  return { journal: fileJournal(file, options), id: taskIdentity(id) };
+  return { journal: journalOn(DISK, file, options, printingSink(given)), id: taskIdentity(id) };
 }
 
 /** Whether tasks have failed before a resumed run, which has not solved them again. */

@@ -1,0 +1,69 @@
+import type { Task, WorkerId } from '../../../base/contract/task.js';
+import { type MakeSink, orderedSink, type ResultSink, type SinkEvents } from '../../../pool/extension.js';
+import { checkLine, noJsonError } from './json-line.js';
+import type { RunArguments } from './run-arguments.js';
+
+/** Keeps a journal and what is printed alike. A result that cannot be printed fails its task before it is stored. */
+export const printingSink =
+  ({ outcomes, output, worker }: RunArguments) =>
+  (make: MakeSink): MakeSink =>
+  (target, options, events) => {
+    let sink = make(target, options, events);
+    // A command has one result, and that is bytes.
+    if ('words' in worker) return sink;
+    if (output !== undefined) {
+      sink = wholeTasks(sink, events);
+      // Results that wait for their turn must go on counting against the capacity.
+      if (options.ordered) sink = orderedSink(sink, events, true);
+    }
+    return {
+      ...sink,
+      check({ value: task }, result) {
+        try {
+          checkLine(outcomes ? { task, result } : result);
+        } catch (error) {
+          throw noJsonError(error as Error);
+        }
+      },
+    };
+  };
+
+/**
+ * Passes on the results of a task together when it is done, and none if it fails: as a journal gives them again. Until
+ * then they count as taken, because the task could not end otherwise.
+ */
+function wholeTasks(inner: ResultSink, events: SinkEvents): ResultSink {
+  const held = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();
+  const release = (task: Task): void => {
+    const parts = held.get(task);
+    if (!parts) return;
+    held.delete(task);
+    events.consumed(inner.parts(parts.worker, task, parts.values) - parts.values.length);
+  };
+  return {
+    ...inner,
+    parts(worker, task, values) {
+      const parts = held.get(task) ?? { worker, values: [] };
+      held.set(task, parts);
+      for (const value of values) parts.values.push(value);
+      return values.length;
+    },
+    ended(task) {
+      release(task);
+      inner.ended(task);
+    },
+    deliver(worker, tasks, values, times) {
+      // An earlier attempt may have given several results.
+      if (held.size > 0) tasks.forEach(release);
+      return inner.deliver(worker, tasks, values, times);
+    },
+    fail(task, last, taken) {
+      held.delete(task);
+      inner.fail(task, last, taken);
+    },
+    cancel(tasks, reason) {
+      for (const task of tasks) held.delete(task);
+      inner.cancel(tasks, reason);
+    },
+  };
+}
