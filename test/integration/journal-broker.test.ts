@@ -149,10 +149,18 @@ it('finds each of many outcomes', async () => {
   await pool.close();
 });
 
-it('gives back the messages behind one whose id throws', async () => {
-  const { pool, run } = consumer({ id: ({ n }) => (n === 2 ? JSON.parse('no id') : String(n)) });
+it('fails a message whose id throws, and goes on', async () => {
+  const { pool, run, letters } = consumer({ id: ({ n }) => (n === 2 ? JSON.parse('no id') : String(n)) });
   const messages = upTo(4).map(messageOf);
-  await expect(run(messages)).rejects.toThrow('the option id threw');
-  expect(answersOf(messages)).toEqual(['0!', '1!', 'cancelled', 'cancelled']);
+  await run(messages);
+  expect([answersOf(messages), letters]).toEqual([['0!', '1!', 'failed', '3!'], [2]]);
+  await pool.close();
+});
+
+it('gives back the messages behind one whose id ends the stream', async () => {
+  const { pool, run } = consumer({ id: ({ n }) => n as never });
+  const messages = upTo(2).map(messageOf);
+  await expect(run(messages)).rejects.toThrow('the option id must return a string');
+  expect(answersOf(messages)).toEqual(['cancelled', 'cancelled']);
   await pool.close();
 });

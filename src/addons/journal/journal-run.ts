@@ -2,14 +2,15 @@ import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { OpenSource, Restored } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
-import type {
-  Dispatcher,
-  KeptRun,
-  KeptStream,
-  MakeSink,
-  ResultConsumer,
-  ResultSink,
-  SinkEvents,
+import {
+  type Dispatcher,
+  type KeptRun,
+  type KeptStream,
+  type MakeSink,
+  type ResultConsumer,
+  type ResultSink,
+  type SinkEvents,
+  taskError,
 } from '../../pool/extension.js';
 import { atExit } from './at-exit.js';
 import { CrashFile } from './crashes/crash-file.js';
@@ -369,6 +370,18 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       deliver(restored);
       if (restored.results.length === 0 && !last) this.taken.take(place);
     }
+  }
+
+  failNameless(task: unknown, index: number, cause: Error, deliver: (restored: Restored) => void): void {
+    if (!this.keepsFailures) throw cause;
+    const error = taskError({ value: task, index, attempts: 0 } as Task, cause);
+    const last = { attempt: 1, workerId: 0, ranMs: 0, error };
+    // It has no place in the file.
+    const receipt = new Receipt(error, { open: 1, outcome: undefined });
+    receipt.isRestored = true;
+    this.restoredFailures.set(last, receipt);
+    this.taken.restoring++;
+    deliver({ values: [task], results: [], times: [0], history: [last] });
   }
 
   waitForRoom(goOn: () => void): boolean {

@@ -40,6 +40,8 @@ export interface SourceRun {
   readonly inOrder: OutcomesByName | undefined;
   /** Delivers outcomes of earlier runs. */
   announce(outcomes: readonly StoredOutcome[], deliver: (restored: Restored) => void): void;
+  /** Fails a task that has no name. Nothing is stored. @throws the cause, if nobody takes failed tasks */
+  failNameless(task: unknown, index: number, cause: Error, deliver: (restored: Restored) => void): void;
   /** Whether the consumer has enough of them for now. If so, `goOn` is called later. */
   waitForRoom(goOn: () => void): boolean;
   /** Delivers outcomes of earlier runs, then calls `done`. Returns what gives it up. */
@@ -59,6 +61,9 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
   private giveUp: (() => void) | undefined;
   private silence: ReturnType<typeof setTimeout> | undefined;
   private hasWarned = false;
+  /** Whether the option `id` has given a name in this run, and whether it has failed to. */
+  private hasNamed = false;
+  private hasNameless = false;
   /** Number of tasks from which those without an outcome are being picked. */
   private picking = 0;
   /** Number of tasks that the pool has got. */
@@ -152,7 +157,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     }
     this.picking = 0;
     if (fresh.length < tasks.length) this.handovers?.forget();
-    if (this.inner?.isPushed && !this.run.acknowledges) this.watchSilence(fresh.length < tasks.length);
+    if (this.inner?.isPushed && !this.answersTasks) this.watchSilence(fresh.length < tasks.length);
     this.deliver(fresh);
     if (problem) return this.stop(() => this.sink.fail(problem.error));
     const missing = this.run.id ? 0 : (numbers?.nextMissing(this.number) ?? 0);
@@ -168,6 +173,11 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
   fail(error: unknown): void {
     this.ending = () => this.sink.fail(error);
     this.pump();
+  }
+
+  /** Whether tasks of the scheduler may get an outcome without using a credit. */
+  private get answersTasks(): boolean {
+    return this.run.acknowledges || this.hasNameless;
   }
 
   /** A broker sends no more while its messages are not acknowledged, and nothing else would show why. */
@@ -214,7 +224,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     }
     if (this.isClosed || (isTurnOfChildren && this.children.length > 0)) return;
     if (this.ending) return this.stop(this.ending);
-    if (this.run.acknowledges && this.run.waitForRoom(() => this.pump())) return;
+    if (this.answersTasks && this.run.waitForRoom(() => this.pump())) return;
     this.ask();
   }
 
@@ -233,6 +243,12 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
       const index = this.index + fresh.length;
       if (id) {
         const name = this.nameOf(id, task);
+        if (typeof name !== 'string') {
+          this.deliver(fresh.splice(0));
+          if (this.isClosed) return;
+          this.run.failNameless(task, this.index, name, this.passRestored);
+          continue;
+        }
         const { written = 0 } = this.encode(name);
         const state = known.names.see(this.bytes, written);
         if (state === SEEN) {
@@ -266,15 +282,16 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
       for (; at < tasks.length && !this.isClosed; at++) {
         const task = tasks[at];
         const name = this.nameOf(run.id as (task: unknown) => string, task);
-        const outcome = run.outcomeOf(name);
-        if (outcome) {
-          this.deliver(fresh.splice(0));
-          if (this.isClosed) return;
-          run.announce([{ ...outcome, given: { task } }], this.passRestored);
-        } else {
+        const outcome = typeof name === 'string' ? run.outcomeOf(name) : undefined;
+        if (typeof name === 'string' && !outcome) {
           run.names.setPulled(this.index + fresh.length, idText(name));
           fresh.push(task);
+          continue;
         }
+        this.deliver(fresh.splice(0));
+        if (this.isClosed) return;
+        if (outcome) run.announce([{ ...outcome, given: { task } }], this.passRestored);
+        else run.failNameless(task, this.index, name as Error, this.passRestored);
       }
     } finally {
       const left = [...(this.isClosed ? fresh : []), ...tasks.slice(at)];
@@ -290,15 +307,24 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     this.run.announce([outcome], this.passRestored);
   }
 
-  private nameOf(id: (task: unknown) => string, task: unknown): string {
+  /** Returns the name of a task as JSON, or why it has none. @throws JournalError: the function itself is wrong */
+  private nameOf(id: (task: unknown) => string, task: unknown): string | Error {
     let name: unknown;
     try {
       name = id(task);
     } catch (error) {
-      throw this.run.problem(`the option id threw: ${describeThrown(error)}`, error);
+      this.hasNameless = true;
+      return this.run.problem(`the option id threw: ${describeThrown(error)}`, error);
     }
-    if (typeof name === 'string') return JSON.stringify(name);
-    throw this.run.problem(`the option id must return a string: it returned ${describeValue(name)}`);
+    if (typeof name === 'string') {
+      this.hasNamed = true;
+      return JSON.stringify(name);
+    }
+    const problem = this.run.problem(`the option id must return a string: it returned ${describeValue(name)}`);
+    // One task may lack its field. But after a number or a promise for the first task, all others would fail too.
+    if (!this.hasNamed && name !== undefined && name !== null) throw problem;
+    this.hasNameless = true;
+    return problem;
   }
 
   private encode(name: string): { readonly written?: number } {

@@ -616,7 +616,8 @@ export interface SolveOptions<T, R, P = R> {
    * **With a `journal`,** it is the name by which the journal knows the task, and nothing is shared. Two tasks of one
    * stream may not have the same name. Without it, a journal knows tasks by their number, and `scheduler` must be a
    * function `(from) => …` that makes the tasks from that number on. With a journal and `onOutcome` or `payload`, both hold,
-   * and a name may come again.
+   * and a name may come again. With a journal, a task for which the function throws or returns no string fails, in each run
+   * anew. But if it returns a number or the like before any string, the stream errors.
    */
   id?(task: T): string;
 }
