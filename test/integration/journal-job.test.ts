@@ -100,6 +100,19 @@ it('force keeps the outcomes, and gives the journal to the new job for good', as
   expect((await readJournal(path).summary()).job).toBe('a function, June');
 });
 
+it.each([false, true])('a journal knows its job after its first line was deleted (forced: %s)', async (isForced) => {
+  const { run, path } = job({
+    scheduler: numbered(2),
+    solve: (task) => (task ? task : Promise.reject(new Error('no'))),
+  });
+  await run({ journal: { job: isForced ? 'April' : 'May' } });
+  await run({ journal: { job: 'May', force: isForced, retryFailed: true } });
+  writeFileSync(path, readFileSync(path, 'utf8').replace(/.*\n/, ''));
+  const { error } = await run({ journal: { job: 'June' } });
+  expect(String(error)).toContain('of [a function, May], not of [a function, June]');
+  expect(await run({ scheduler: numbered(3), journal: { job: 'May' } })).toMatchObject({ ran: [2], error: undefined });
+});
+
 it('hosts are known by the name of their pool', async () => {
   const { run, path } = job({ scheduler: numbered(1) });
   await run();

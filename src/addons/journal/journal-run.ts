@@ -1,3 +1,4 @@
+import { warn } from '#platform';
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { OpenSource, Restored } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
@@ -16,15 +17,7 @@ import { atExit } from './at-exit.js';
 import { CrashFile } from './crashes/crash-file.js';
 import { CrashWatch } from './crashes/crash-watch.js';
 import { OutcomeIndex } from './delivery/outcome-index.js';
-import {
-  type Header,
-  headerText,
-  type Identity,
-  type Job,
-  startedText,
-  takenText,
-  VERSION,
-} from './format/record-text.js';
+import { headerText, type Identity, type Job, startedText, takenText, VERSION } from './format/record-text.js';
 import { inTurns } from './in-turns.js';
 import { isSameJob, jobName, jobOf } from './job/job-identity.js';
 import { JournalError } from './journal-error.js';
@@ -268,8 +261,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   /** Reads the journal, and prepares it for more. @throws JournalError */
   private *read(): Generator<void, KnownOutcomes> {
-    const { retryFailed, disk } = this.settings;
-    const job = jobOf(this.stream, this.settings.job, this.settings.path, this.real);
+    const { retryFailed, disk, path } = this.settings;
+    const job = jobOf(this.stream, this.settings.job, path, this.real);
     let file = this.file as JournalFile;
     let { header, known } = yield* readOutcomes(file);
     const before = known.job ?? header?.job;
@@ -277,15 +270,19 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     if (before && known.count === 0 && !isSameJob(before, job)) {
       file.truncate(0);
       ({ header, known } = yield* readOutcomes(file));
-    }
-    if (header) this.refuseOther(header, before ?? job, job);
+    } else if (before) this.refuseOther(before, job);
+    if (header) this.refuseOtherIdentity(header.tasks);
     const at = Date.now();
     const tasks = this.identity;
     const retried = retryFailed ? known.failed : 0;
     const first = headerText({ version: VERSION, job, tasks, at });
     // Somebody has deleted a damaged first line. The records still show how the tasks are known.
     const isHeadless = !header && known.torn < file.size;
-    if (isHeadless && known.count > 0) this.refuseOtherIdentity(known.hasNames ? 'id' : 'number');
+    if (isHeadless && known.count > 0) {
+      this.refuseOtherIdentity(known.hasNames ? 'id' : 'number');
+      if (!before)
+        warn(`the journal ${path} has lost the line that names its job: it now belongs to [${jobName(job)}]`);
+    }
     // In a new file, a frozen run that wakes up cannot write between our records.
     if (retried > 0 || isHeadless || file.lock.isSeized) {
       yield* rewrite(file, disk, known, { withoutFailed: retryFailed, header: header ? undefined : first });
@@ -294,8 +291,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       ({ header, known } = yield* readOutcomes(file));
     }
     if (known.torn > 0) file.truncate(file.size - known.torn);
-    const changed = JSON.stringify(job) === JSON.stringify(before) ? undefined : job;
-    file.append(header ? startedText(at, known.torn, changed) : first);
+    file.append(header ? startedText(at, known.torn, job) : first);
     this.watchCrashes(header?.at ?? at, retried);
     if (this.acknowledges) this.index = new OutcomeIndex(file);
     if (this.index) yield* this.index.update();
@@ -319,13 +315,12 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   }
 
   /** @throws JournalError: the journal belongs to another job */
-  private refuseOther({ tasks }: Header, before: Job, job: Job): void {
+  private refuseOther(before: Job, job: Job): void {
     if (!this.settings.force && !isSameJob(before, job)) {
       throw this.problem(
         `this is the journal of another job: of [${jobName(before)}], not of [${jobName(job)}]. Give each job its own journal, or set force (--force) to count its outcomes for this job`,
       );
     }
-    this.refuseOtherIdentity(tasks);
   }
 
   private refuseOtherIdentity(tasks: Identity): void {

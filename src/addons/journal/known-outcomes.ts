@@ -16,7 +16,7 @@ export class KnownOutcomes {
   /** Child tasks without an outcome, by their number. */
   readonly children: Map<number, unknown> = new Map();
   nextChild = 0;
-  /** Set if a later run has changed the job of the first line. */
+  /** The job of the last run, unless that was the first. */
   job: Job | undefined;
   /** Number of outcomes. */
   count = 0;
@@ -96,7 +96,7 @@ export function* readOutcomes(
       const { kind, number } = scan;
       if (kind === 'rearguard') return true;
       if (kind === 'started') {
-        known.job = parse<{ job?: Job }>(bytes, start, end).job ?? known.job;
+        known.job = parse<{ job: Job }>(bytes, start, end).job;
         return true;
       }
       if (kind === 'taken') {

@@ -177,9 +177,9 @@ async function* blocks(path: string): AsyncGenerator<Lines, void> {
         if (!scan.read(bytes, start, end)) return reader.stopAt(offset);
         line++;
         if (scan.kind === 'started') {
-          const { cut, job } = parse<{ cut: number; job?: Job }>(bytes, start, end);
+          const { cut, job } = parse<{ cut: number; job: Job }>(bytes, start, end);
           lines.cuts.push(cut);
-          if (job && header) Object.assign(header, { job });
+          if (header) Object.assign(header, { job });
         } else if (scan.kind !== 'taken' && scan.kind !== 'rearguard') {
           const record = parse<Line>(bytes, start, end);
           last = record.worker === undefined ? { ...record, worker: last.worker, at: last.at, ms: last.ms } : record;

@@ -13,7 +13,7 @@ import { toText } from './value-text.js';
  *   {"id":"a.txt",…}                        the outcome of the task with this name
  *   {"child":3,…}                           the outcome of a child task, by its number in the journal
  *   {"taken":900,"without":[7,[20,39]],…}   the consumer has taken the first 900 outcomes, without 7 and 20 to 39
- *   {"started":1766400000000,"cut":57}      a later run went on here, and cut off so many bytes of a torn last line
+ *   {"started":1766400000000,"cut":57,…}    a later run went on here, and cut off so many bytes of a torn last line
  *
  * Right after that comes "error" if the task has failed, or "firstChild" if it has child tasks. The last property is
  * "crc", the checksum of the bytes before it. A reader can therefore tell a whole record from a torn or damaged one, and
@@ -38,7 +38,7 @@ export interface Job {
 
 export interface Header {
   readonly version: number;
-  /** A later run that has changed it says so in its record `started`. */
+  /** Each later run names its own in its record `started`. The last one counts. */
   readonly job: Job;
   readonly tasks: Identity;
   /** When the journal was begun, in ms since the epoch. */
@@ -84,8 +84,8 @@ function wholeFailureText(task: unknown, last: FailedAttempt, history: readonly 
   return `,"error":${error}${attemptText(last.workerId, at, last.ranMs, last.attempt)}${logs ?? ''},"task":${toText(task)},"failure":${toText(encodeFailure(undefined, last, history))}`;
 }
 
-export const startedText = (at: number, cut: number, job?: Job): string =>
-  finish(`{"started":${at},"cut":${cut}${job ? `,"job":${JSON.stringify(job)}` : ''}`);
+export const startedText = (at: number, cut: number, job: Job): string =>
+  finish(`{"started":${at},"cut":${cut},"job":${JSON.stringify(job)}`);
 
 /** Numbers, and pairs of the first and the last number of a row. */
 export type Rows = readonly (number | readonly [number, number])[];
