@@ -103,6 +103,30 @@ describe('a flipped bit', () => {
     writeFileSync(path, flipped(whole, 8 * (whole.length - 30)));
     expect(await run()).toMatchObject({ ran: [], results: [], error: undefined });
   });
+
+  it('in the last line break is told, and a torn line is not', async () => {
+    const { run, path } = job({ scheduler: numbered(1) });
+    await run();
+    const whole = readFileSync(path);
+    const warned = warnings();
+    for (const cut of [1, 2, 20]) {
+      writeFileSync(path, whole.subarray(0, -cut));
+      await run();
+    }
+    expect(warned).toEqual([]);
+    writeFileSync(path, flipped(whole, 8 * (whole.length - 1)));
+    await run();
+    expect(warned).toEqual([expect.stringMatching(/is damaged from line \d+ on/)]);
+  });
+
+  it('in the only line that names the job is told when that line is gone', async () => {
+    const { run, path } = job({ scheduler: numbered(1), journal: { job: 'May' } });
+    await run();
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/.*\n/, ''));
+    const warned = warnings();
+    await run();
+    expect(warned).toEqual([expect.stringContaining('it now belongs to [a function, May]')]);
+  });
 });
 
 describe('in the part that was not synced, all is cut off from', () => {
@@ -160,6 +184,19 @@ describe('a run that has lost its lock', () => {
     expect(readFileSync(path, 'utf8')).toBe(before);
     expect(await resultsIn(path)).toEqual(results);
     expect(existsSync(`${path}.lock`)).toBe(what === 'to another run');
+  });
+
+  it('leaves the file of running tasks to the run that has the lock', async () => {
+    const { run, path } = job({ scheduler: numbered(2) });
+    await run({
+      solve() {
+        for (const file of [`${path}.lock`, `${path}.running`]) {
+          rmSync(file);
+          writeFileSync(file, 'of another run');
+        }
+      },
+    });
+    expect(readFileSync(`${path}.running`, 'utf8')).toBe('of another run');
   });
 
   it('cannot spoil the journal with the write in which it was frozen', async () => {

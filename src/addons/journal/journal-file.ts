@@ -66,10 +66,10 @@ export class LineReader {
     this.end = end;
   }
 
-  /** Returns the first bytes of the file. */
-  bytes(count: number): Uint8Array {
+  /** Returns bytes of the file, wherever the reader stands. */
+  bytes(count: number, from = 0): Uint8Array {
     const bytes = new Uint8Array(count);
-    return bytes.subarray(0, this.disk.readSync(this.file, bytes, 0, count, 0));
+    return bytes.subarray(0, this.disk.readSync(this.file, bytes, 0, count, from));
   }
 
   /** For a visitor: the line at this place is the next one again. */

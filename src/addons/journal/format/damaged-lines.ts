@@ -1,7 +1,7 @@
 import { warn } from '#platform';
 import { JournalError } from '../journal-error.js';
 import type { LineReader } from '../journal-file.js';
-import { Checksums } from './checksum.js';
+import { Checksums, END_LENGTH } from './checksum.js';
 import { parse, RecordScan } from './record-scan.js';
 import { HEADER_START } from './record-text.js';
 
@@ -55,13 +55,19 @@ export function* judgeRest(path: string, reader: LineReader, line: number, advic
     isDamaged ||= hasLines && written > 0;
   }
   if (isDamaged) throw damageError(path, broken);
-  if (broken.length > 0) {
+  if (broken.length > 0 || !mayBeTorn(reader)) {
     const where = `from line ${line} on, which the disk may not have had yet`;
     warn(
       `the journal ${path} is damaged ${where}: ${size - from} bytes are left out, and their tasks count as not done`,
     );
   }
   return size - from;
+}
+
+/** Whether a kill may have left the bytes behind the last line break. It never leaves something else in place of one. */
+function mayBeTorn(reader: LineReader): boolean {
+  const from = reader.end - END_LENGTH - 1;
+  return from < reader.offset || !new Checksums(reader.bytes(END_LENGTH, from)).hasEnd(0, END_LENGTH);
 }
 
 function damageError(path: string, [first, ...others]: readonly number[]): JournalError {
