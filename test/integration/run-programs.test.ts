@@ -77,7 +77,9 @@ describe('rearguard run -- PROGRAM', () => {
     expect((await run()).code).toBe(1);
     expect(readFileSync(join(folder, 'out'), 'utf8')).toBe('ac');
     writeFileSync(join(folder, 'go'), '');
-    expect(await run()).toMatchObject({ code: 0, stdout: '', stderr: expect.not.stringContaining('a!') });
+    const ending = await run();
+    expect(ending).toMatchObject({ code: 0, stdout: '', stderr: expect.not.stringContaining('a!') });
+    expect(ending.stderr).toContain('normal if an earlier run left a task out');
     expect(readFileSync(join(folder, 'out'), 'utf8')).toBe('abc');
   });
 

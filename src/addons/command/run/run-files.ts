@@ -95,7 +95,8 @@ export function openResults(given: RunArguments, tell: (message: string) => void
     if (journal && !hasContent(journal.file) && hasContent(output) && statSync(output).isFile()) {
       throw new Error(`it is not empty, and the journal ${journal.file} is new. Remove it, or name another file`);
     }
-    return new ReplayedFile(output, tell);
+    const why = given.options.ordered ? '. With --ordered, that is normal if an earlier run left a task out' : '';
+    return new ReplayedFile(output, (message) => tell(message + why));
   } catch (error) {
     throw new UsageError(`--output: cannot write ${output}: ${(error as Error).message}`);
   }
