@@ -90,7 +90,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
   });
 
   it('answers a message that comes twice in one run, while it is solved or after that', async () => {
-    const { pool, options, solved } = consumer({ ordered });
+    const { pool, path, options, solved } = consumer({ ordered });
     const messages$ = new Subject<Message>();
     const messages = [1, 1, BAD, BAD, 1, BAD].map(messageOf);
     const run = collect(pool.solve(messages$, options()));
@@ -100,6 +100,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     messages$.complete();
     await waitUntil(() => run.ending);
     expect([run.ending, answersOf(messages), solved]).toEqual(['complete', rightAnswers(messages), [1, BAD]]);
+    expect(await readJournal(path).summary()).toMatchObject({ done: 1, failed: 1 });
     await pool.close();
   });
 
@@ -162,5 +163,17 @@ it('gives back the messages behind one whose id ends the stream', async () => {
   const messages = upTo(2).map(messageOf);
   await expect(run(messages)).rejects.toThrow('the option id must return a string');
   expect(answersOf(messages)).toEqual(['cancelled', 'cancelled']);
+  await pool.close();
+});
+
+it('messages that come again while the first is solved share its record', async () => {
+  const { pool, path, options, solved } = consumer();
+  const messages = [1, 1, 2, BAD, BAD, 1, 2, BAD].map(messageOf);
+  await lastValueFrom(pool.solve(messages, options()).pipe(toArray()));
+  expect([answersOf(messages), solved.toSorted()]).toEqual([rightAnswers(messages), [1, 2, BAD]]);
+  expect(await readJournal(path).summary()).toMatchObject({ done: 2, failed: 1 });
+  const again = [1, 2, BAD].map(messageOf);
+  expect(await lastValueFrom(pool.solve(again, options()).pipe(toArray()))).toEqual([]);
+  expect(answersOf(again)).toEqual(rightAnswers(again));
   await pool.close();
 });

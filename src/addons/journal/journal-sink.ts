@@ -18,6 +18,7 @@ export interface SinkRun {
   readonly restoredFailures: Map<FailedAttempt, Receipt>;
   nextChild: number;
   readonly keepsFailures: boolean;
+  readonly acknowledges: boolean;
   /** Appends records. `stored` is called once they are safe. @throws JournalError */
   append(text: string | Uint8Array, stored: () => void): void;
   /** Closes the journal. */
@@ -28,6 +29,9 @@ interface Parts extends SeveralResults {
   /** The text of each result. */
   readonly texts: string[];
 }
+
+/** Taking it says nothing about any record. */
+const unrecorded = (value: unknown): Receipt => new Receipt(value, { open: 1, outcome: undefined });
 
 /** Stores each outcome in the journal, and then passes it on. */
 export class JournalSink implements ResultSink {
@@ -71,7 +75,7 @@ export class JournalSink implements ResultSink {
     this.drop = this.inner.drop;
     this.giveUp = this.inner.giveUp;
     this.emitsFailures = target.wanted === 'outcomes';
-    this.isDirect = target.wanted === 'values' && !options.ordered && !options.processResult && !options.onOutcome;
+    this.isDirect = target.wanted === 'values' && !options.ordered && !options.processResult && !run.acknowledges;
   }
 
   check(task: Task, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
@@ -97,13 +101,22 @@ export class JournalSink implements ResultSink {
     // Most consumers take each result at once and in order, so no receipt is needed.
     const receipts: Receipt[] | undefined = this.isDirect && this.partsOf.size === 0 ? undefined : [];
     let count = 0;
+    let place = first;
     const isWritten = this.attempt(() => {
       for (; count < tasks.length; count++) {
         const task = tasks[count] as Task;
-        const parts = this.partsOf.size > 0 ? this.takeParts(task, first + count) : undefined;
+        // A message that came twice has one record. Child tasks need that of their parent.
+        if (receipts && !this.children.has(task.id) && this.run.names.hasRecord(task, true)) {
+          receipts.push(unrecorded(values[count]));
+          continue;
+        }
+        const parts = this.partsOf.size > 0 ? this.takeParts(task, place) : undefined;
         // Records of tiny tasks are many: they leave out what they have in common with the one before.
         const isAlike =
-          count > 0 && typeof times === 'number' && task.attempts === 0 && (tasks[count - 1] as Task).attempts === 0;
+          place > first &&
+          typeof times === 'number' &&
+          task.attempts === 0 &&
+          (tasks[count - 1] as Task).attempts === 0;
         const ranMs = typeof times === 'number' ? times : (times[count] as number);
         this.beginRecord(task, isAlike ? '' : attemptText(worker, at, ranMs, task.attempts + 1));
         if (parts) {
@@ -112,7 +125,8 @@ export class JournalSink implements ResultSink {
           lines.add(`,"results":[${[...parts.texts, this.texts.take(values[count])].join()}]`);
         } else lines.add(',"result":').value(values[count], this.texts);
         lines.finish();
-        receipts?.push(new Receipt(values[count], parts ?? first + count));
+        receipts?.push(new Receipt(values[count], parts ?? place));
+        place++;
       }
     });
     if (!isWritten) this.inner.cancel(tasks.slice(count), this.reason);
@@ -120,7 +134,7 @@ export class JournalSink implements ResultSink {
     const done = isWritten ? tasks : tasks.slice(0, count);
     const ran = isWritten || typeof times === 'number' ? times : times.slice(0, count);
     const results = receipts ?? (isWritten ? values : values.slice(0, count));
-    return this.store(lines.records, count, done, () => this.inner.deliver(worker, done, results, ran));
+    return this.store(lines.records, place - first, done, () => this.inner.deliver(worker, done, results, ran));
   }
 
   parts(worker: WorkerId, task: Task, values: readonly unknown[]): number {
@@ -196,6 +210,7 @@ export class JournalSink implements ResultSink {
       return;
     }
     const place = taken.count;
+    if (names.hasRecord(task, false)) return void this.store('', 0, [task], () => tell(unrecorded(last.error)));
     const { lines } = this;
     lines.clear();
     const isWritten = this.attempt(() => {

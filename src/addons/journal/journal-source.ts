@@ -284,7 +284,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
         const name = this.nameOf(run.id as (task: unknown) => string, task);
         const outcome = typeof name === 'string' ? run.outcomeOf(name) : undefined;
         if (typeof name === 'string' && !outcome) {
-          run.names.setPulled(this.index + fresh.length, idText(name));
+          run.names.setMessage(this.index + fresh.length, idText(name));
           fresh.push(task);
           continue;
         }
