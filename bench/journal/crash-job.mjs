@@ -13,7 +13,11 @@ const perhapsShort = (random) => (random() < 0.25 ? { count: 50, kills: 1 } : {}
 const CHANGES = {
   subscribe: () => ({}),
   iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
-  transform: (random) => ({ consumer: pick(random, 'transform', 'pipeTo'), byId: true, ...perhapsShort(random) }),
+  transform: (random) => ({
+    consumer: pick(random, 'pipeline', 'chain', 'transform', 'pipeTo'),
+    byId: true,
+    ...perhapsShort(random),
+  }),
   mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   output: () => ({ consumer: 'output', byId: true, syncMs: 1000 }),
   program: () => ({ ...CHANGES.output(), consumer: 'program', count: 300, children: false, long: 'none' }),

@@ -67,6 +67,6 @@ export { eta, ThroughputMeter } from './status/throughput.js';
 export { DEFAULT_BYTES } from './streams/byte-limit.js';
 export { type Destination, sourceFor, streamFrom, streamOf } from './streams/feed-request.js';
 export { streams } from './streams/result-streams.js';
-export type { KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
+export type { KeptResults, KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
 export { assemblePool } from './topology.js';
 export { noWorkersError, replacementWarning, sickWarning } from './worker-events.js';

@@ -57,7 +57,9 @@ function kindOfObject(given: object): SchedulerKind | undefined {
   if (Reflect.has(given, 'fromThread')) return 'thread';
   if (has(given, 'getReader')) return 'readable stream';
   if (has(given, Symbol.asyncIterator))
-    return has(given, 'pipe') && has(given, 'destroy') ? 'node readable' : 'async iterable';
+    return has(given, 'pipe') && has(given, 'destroy') && !has(given, 'handOverTicket')
+      ? 'node readable'
+      : 'async iterable';
   return has(given, Symbol.iterator) ? 'iterable' : undefined;
 }
 

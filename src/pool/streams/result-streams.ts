@@ -11,6 +11,7 @@ import type { FeedRequest, PoolCore } from '../pool-types.js';
 import { type Destination, streamFrom, streamOf, writtenStream } from './feed-request.js';
 import { PausableObservable } from './pausable-observable.js';
 import { type BeginIteration, ResultIterator } from './result-iterator.js';
+import type { StreamJournal } from './stream-journal.js';
 import { createTransformStream } from './transform-stream.js';
 
 /** Creates streams of results on a pool. All options are checked before a method returns. */
@@ -31,7 +32,11 @@ export interface Streams<T, R> {
     scheduler: Scheduler<T>,
     options: SolveOptions<T, R, P> | undefined,
   ): PausableObservable<P>;
-  iteration<P>(core: PoolCore, scheduler: Scheduler<T>, options: SolveOptions<T, R, P> | undefined): ResultIterator<P>;
+  iteration<P>(
+    core: PoolCore,
+    scheduler: Scheduler<T>,
+    options: SolveOptions<T, R, P> | undefined,
+  ): AsyncIterableIterator<P>;
   transform<P>(core: PoolCore, options: SolveOptions<T, R, P> | undefined): TransformStream<T, NoInfer<P>>;
 }
 
@@ -47,13 +52,23 @@ export function streams<T, R>(pool: CrewLimits & { readonly worker?: unknown }):
       stream(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options), options))),
     inOrder: (core, scheduler, options) =>
       stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options) })),
-    iteration: (core, scheduler, options) => new ResultIterator(begin(core, of(scheduler, checked(options)))),
+    iteration(core, scheduler, options) {
+      const checkedOptions = checked(options);
+      const results = new ResultIterator<never>(begin(core, of(scheduler, checkedOptions)));
+      return (journalOf(checkedOptions)?.withPipes(results) as typeof results | undefined) ?? results;
+    },
     transform(core, options) {
       const checkedOptions = checked(options);
-      return createTransformStream(writtenStream<T>, ({ open }) => begin(core, streamFrom(open, checkedOptions, pool)));
+      return createTransformStream(
+        writtenStream<T>,
+        ({ open }) => begin(core, streamFrom(open, checkedOptions, pool)),
+        journalOf(checkedOptions),
+      );
     },
   };
 }
+
+const journalOf = ({ journal }: { readonly journal?: unknown }) => journal as StreamJournal | undefined;
 
 type Request = (to: Destination) => FeedRequest;
 

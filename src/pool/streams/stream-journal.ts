@@ -1,10 +1,18 @@
 import type { OpenSource } from '../../base/contract/source.js';
 import type { FeedId } from '../../base/contract/task.js';
+import type { HoldingIterator } from '../../base/interop/held.js';
 import type { CheckedWorker } from '../../crew/check-worker.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { ResultConsumer } from '../../results/make-sink.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
+
+/** The results of `iterate` or `transform`. */
+export interface KeptResults extends AsyncIterableIterator<unknown>, HoldingIterator {
+  return(): Promise<IteratorResult<unknown, undefined>>;
+  /** Ends the iteration and delivers nothing more. Resolves once the scheduler is released. */
+  leave(reason: unknown): Promise<void>;
+}
 
 /** A stream of tasks as its journal sees it. */
 export interface KeptStream {
@@ -42,4 +50,6 @@ export interface StreamJournal {
    * @throws OptionError: it cannot
    */
   follow(stream: KeptStream): () => KeptRun;
+  /** Returns the iterator, or else the pair, in a form that learns when the streams behind it have written a result. */
+  withPipes(results: KeptResults, pair?: TransformStream): object;
 }

@@ -2,6 +2,7 @@ import { captureContext } from '#platform';
 import { PoolClosedError } from '../../base/errors/error-classes.js';
 import type { Writing, WrittenSource } from '../../scheduler/adapters/from-writable-stream.js';
 import { type BeginIteration, ResultIterator } from './result-iterator.js';
+import type { StreamJournal } from './stream-journal.js';
 
 /**
  * Creates a pair of web streams: tasks are written to one, results are read from the other. The first write or read
@@ -12,6 +13,7 @@ import { type BeginIteration, ResultIterator } from './result-iterator.js';
 export function createTransformStream<T, R>(
   write: (writing: Writing) => WrittenSource<T>,
   begin: (written: WrittenSource<T>) => BeginIteration,
+  journal: StreamJournal | undefined,
 ): TransformStream<T, R> {
   const written = write({
     begin: () => iteration.begin(),
@@ -44,5 +46,6 @@ export function createTransformStream<T, R>(
     // Unread results stay in the pool, where they count against `resultCapacity`.
     { highWaterMark: 0 },
   );
-  return { readable, writable: written.writable };
+  const pair = { readable, writable: written.writable };
+  return (journal?.withPipes(iteration, pair) as typeof pair | undefined) ?? pair;
 }

@@ -20,6 +20,7 @@ it('results wait for the disk in their order, and do not count as taken until th
     restoredFailures: new Map(),
     nextChild: 0,
     keepsFailures: false,
+    acknowledges: false,
     append: (_text, done) => stored.push(done),
     close: (done) => done(),
   };

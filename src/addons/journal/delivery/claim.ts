@@ -1,7 +1,7 @@
 import type { Pausable, Ticket } from '../../../base/contract/pause.js';
 
 /** So many values may lie between two that arrive at a stage. More are not in a buffer but filtered out, and count as taken. */
-const MOST_CARRIED = 100_000;
+export const MOST_CARRIED = 100_000;
 
 /** A ticket that counts its holders. The idea is that of the event finalizers of Vector. */
 export class Claim implements Ticket {
