@@ -84,7 +84,9 @@ export async function crashMission(kind, random) {
   const { taken } = seen;
   job.flips = 0;
   await run();
-  if (seen.taken.join() !== taken.join()) {
+  // A child task has no fixed place in the order: it depends on when its parent was done.
+  const textOf = (saved) => (job.ordered && job.children ? saved.toSorted() : saved).join();
+  if (textOf(seen.taken) !== textOf(taken)) {
     violations.push(
       `another run of the complete job has changed what was saved: ${taken.length} results, then ${seen.taken.length}`,
     );
