@@ -10,7 +10,18 @@ const TEMP = 'build/api';
 const write = process.argv.includes('--write');
 
 mkdirSync(REPORTS, { recursive: true });
-for (const entry of ['index', 'worker', 'testing', 'terminal', 'report', 'otel', 'plugin', 'journal', 'nats']) {
+for (const entry of [
+  'index',
+  'worker',
+  'testing',
+  'terminal',
+  'report',
+  'otel',
+  'plugin',
+  'journal',
+  'nats',
+  'threads',
+]) {
   const isNew = !existsSync(`${REPORTS}/${entry}.api.md`);
   const config = ExtractorConfig.prepare({
     configObjectFullPath: undefined,

@@ -24,12 +24,13 @@ const ADDONS = {
   monitor: [],
   plugin: [],
   testing: [],
+  threads: [],
   command: ['journal', 'nats', 'monitor'],
 };
 /** The add-ons that a pool loads by option, and the table that names them: once for Node, once for pages. */
 const POLICIES = ['keys', 'windows', 'policies'].map((name) => `addons/${name}`);
 const TABLE = '^src/pool/addons/(eager|lazy)-addons\\.ts$';
-const ENTRY_POINTS = '^src/(index|worker|testing|terminal|report|otel|plugin|journal|nats)\\.ts$';
+const ENTRY_POINTS = '^src/(index|worker|testing|terminal|report|otel|plugin|journal|nats|threads)\\.ts$';
 
 const rooms = (names) => `^src/(${names.join('|')})/`;
 const only = (room, allowed, comment) => ({
@@ -123,9 +124,10 @@ module.exports = {
     },
     {
       name: 'threads-js-behind-one-folder',
-      comment: 'threads.js is not maintained: platform/threads-js uses the bundled part of it, and nobody else does.',
+      comment:
+        'threads.js is not maintained: platform/threads-js uses the bundled part of it, rearguard/threads that of the user, and nobody else does.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/platform/threads-js/' },
+      from: { path: '^src/', pathNot: '^src/(platform/threads-js/|addons/threads/|threads\\.ts$)' },
       to: { path: 'node_modules/threads/|^threads(/|$)|^dist/threads-js/' },
     },
     {

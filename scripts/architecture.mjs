@@ -21,6 +21,7 @@ const ENTRY_POINTS = [
   'src/plugin.ts',
   'src/journal.ts',
   'src/nats.ts',
+  'src/threads.ts',
 ];
 /** Folders that all others may use. The table leaves them out. */
 const EVERYWHERE = new Set(['base', 'platform']);

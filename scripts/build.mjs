@@ -10,7 +10,7 @@ import { builtinsWithoutImport, partsOfRxjs } from './bundling/quick-start.mjs';
 import { pageAsText } from './bundling/report-page.mjs';
 
 const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
-const PEERS = Object.keys(peerDependencies);
+const PEERS = [...Object.keys(peerDependencies), 'threads/observable'];
 const ENTRIES = Object.values(exports).flatMap((entry) => (entry.default ? basename(entry.default, '.js') : []));
 const sources = (names) => Object.fromEntries(names.map((name) => [name, `src/${name}.ts`]));
 
@@ -115,7 +115,7 @@ const PACKAGE = [
   // Pages and their workers.
   {
     ...COMMON,
-    input: sources(['index', 'worker', 'testing', 'otel']),
+    input: sources(['index', 'worker', 'testing', 'otel', 'threads']),
     platform: 'neutral',
     tsconfig: 'scripts/bundling/tsconfig.browser.json',
     external: [...PEERS, '#opentelemetry'],

@@ -62,6 +62,7 @@ function editsOf(program, file) {
 
 /** Returns the code that loads what a file imports. */
 function loading(specifier, file) {
+  if (/^\w/.test(specifier)) return `__require(${JSON.stringify(specifier)})`;
   const target = imports[specifier]?.default;
   const path = target ? posix.relative(posix.join('dist/node', file, '..'), target) : specifier;
   return `__load(${JSON.stringify(path)})`;

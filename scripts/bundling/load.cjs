@@ -17,9 +17,9 @@ module.exports = function load(file) {
       (text, [start, end, replacement]) => text.slice(0, start) + replacement + text.slice(end),
       readFileSync(file, 'utf8'),
     );
-    const script = `(function (__exports, __load, __meta) { 'use strict'; ${code}\n})\n//# sourceURL=${url}`;
+    const script = `(function (__exports, __load, __require, __meta) { 'use strict'; ${code}\n})\n//# sourceURL=${url}`;
     const members = {};
-    evaluate(script)(members, (path) => load(join(file, '..', path)), { url });
+    evaluate(script)(members, (path) => load(join(file, '..', path)), require, { url });
     loaded.set(file, members);
   }
   return loaded.get(file);

@@ -7,6 +7,7 @@ import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspect
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
+import type { noticeWorkers as noticeWorkersInNode } from '../node/start/notice-workers.js';
 import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
@@ -224,6 +225,9 @@ export const carriers: typeof carriersInNode | undefined = undefined;
 
 /** Workers of a page inherit nothing. */
 export const noteOrigin: typeof noteOriginInNode | undefined = undefined;
+
+/** Browsers do not tell when a worker is made. */
+export const noticeWorkers: typeof noticeWorkersInNode | undefined = undefined;
 
 /** Browsers have no diagnostics channels. */
 export const channels: OpenChannels | undefined = undefined;

@@ -56,6 +56,7 @@ export { openLogs } from './logs/worker-logs.js';
 export { warn, warnOnce } from './process-warnings.js';
 export { drainOn } from './signals/drain-on-signal.js';
 export { signals } from './signals/process-signals.js';
+export { noticeWorkers } from './start/notice-workers.js';
 export { noteOrigin } from './start/surroundings.js';
 export { whyUnsupported } from './unsupported-options.js';
 export { carriers } from './worker-isolation.js';

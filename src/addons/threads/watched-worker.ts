@@ -1,0 +1,212 @@
+import { LONGEST_MS } from '../../platform/option-rules.js';
+import { type Failure, failureOf, type Loss, lossOf } from '../../pool/extension.js';
+
+type Listener = (event: never) => void;
+
+/** A `Worker` of threads.js. In Node it is also an event emitter. */
+export interface RawWorker {
+  addEventListener(type: string, listener: Listener): void;
+  removeEventListener(type: string, listener: Listener): void;
+  postMessage(data: unknown, transfer?: unknown): void;
+  terminate(): unknown;
+  on?(type: string, listener: Listener): void;
+}
+
+/** A message of threads.js. Workers may send anything else too. */
+interface Message {
+  readonly type?: string;
+  readonly uid?: number;
+  readonly resultType?: string;
+  readonly complete?: boolean;
+  readonly error?: unknown;
+  readonly exposed?: unknown;
+}
+
+/** A call of the worker, until its caller has heard its last answer. */
+interface Call {
+  /** Whether the caller listens. */
+  isHeard: boolean;
+  isOver: boolean;
+  isObservable: boolean;
+  /** The answers that came before the caller listened. */
+  readonly missed: Message[];
+}
+
+/** `spawn` waits for the message `init` like a caller for an answer. The ids of real calls count from 1. */
+export const INIT = 0;
+
+/** The reason of the loss if the user has ended the worker. */
+export const TERMINATED = 'was terminated';
+
+const newCall = (): Call => ({ isHeard: false, isOver: false, isObservable: false, missed: [] });
+
+const watched = new WeakMap<RawWorker, WatchedWorker>();
+
+/** Returns the one watcher of a worker. */
+export function watch(worker: RawWorker): WatchedWorker {
+  const watcher = watched.get(worker) ?? new WatchedWorker(worker);
+  watched.set(worker, watcher);
+  return watcher;
+}
+
+/**
+ * Stands between threads.js and one of its workers. It sees the end of the worker, and answers the open calls then.
+ *
+ * threads.js sends a call at once, but listens for the answer only when the call is awaited. In Node, the answer waits
+ * in the port as long as nobody listens. This class always listens, so it keeps such answers itself.
+ */
+export class WatchedWorker {
+  loss: Loss | undefined;
+  /** Id of the latest call. */
+  lastCall: number = INIT;
+  /** Told of the loss. They must call `end`. */
+  readonly onLoss: Set<(loss: Loss) => void> = new Set();
+  private ending: { readonly error: Error; readonly gone: Promise<unknown> } | undefined;
+  private keepAlive: ReturnType<typeof setInterval> | undefined;
+  private readonly calls = new Map<number | undefined, Call>([[INIT, newCall()]]);
+  private readonly listeners = new Set<Listener>();
+  private readonly terminate: () => unknown;
+
+  constructor(worker: RawWorker) {
+    const add = worker.addEventListener.bind(worker);
+    const remove = worker.removeEventListener.bind(worker);
+    const post = worker.postMessage.bind(worker);
+    this.terminate = worker.terminate.bind(worker);
+    const unreadable = (cause: unknown): void => this.lose({ what: 'sent a message that cannot be read', cause });
+    if (worker.on) {
+      let failure: Failure | undefined;
+      worker.on('message', (data) => this.receive(data));
+      worker.on('messageerror', unreadable);
+      // Results may still follow the error, but not the exit.
+      worker.on('error', (error) => (failure ??= failureOf(error)));
+      worker.on('exit', (code) => this.lose(failure, code));
+    } else {
+      add('message', ({ data }: { data: Message }) => this.receive(data));
+      add('messageerror', unreadable);
+      add('error', (event: { message?: string; preventDefault?(): void }) => {
+        event.preventDefault?.();
+        this.lose(failureOf(new Error(event.message)));
+      });
+    }
+    worker.addEventListener = (type, listener) => (type === 'message' ? this.listen(listener) : add(type, listener));
+    worker.removeEventListener = (type, listener) => {
+      if (type !== 'message' || !this.listeners.delete(listener)) return remove(type, listener);
+      this.holdProcess();
+    };
+    worker.postMessage = (data, transfer) => {
+      if (!this.ending) post(data, transfer);
+      this.sent(data as Message);
+    };
+    worker.terminate = () => {
+      this.lose({ what: TERMINATED, cause: undefined });
+      return this.ending?.gone ?? this.terminate();
+    };
+  }
+
+  /**
+   * Ends the worker. Later calls fail with `error`.
+   *
+   * @param fails - which of the open calls fail with it too. The others stay silent, as they do in threads.js.
+   * @returns a promise that resolves when the worker is gone.
+   */
+  end(error: Error, fails: 'all' | 'promises' | 'none'): Promise<unknown> {
+    if (this.ending) return this.ending.gone;
+    this.ending = { error, gone: Promise.resolve(this.terminate()) };
+    this.holdProcess();
+    for (const [uid = INIT, { isOver, isObservable }] of [...this.calls]) {
+      if (isOver) continue;
+      // `spawn` rejects when it gets an unknown type. Any other failure would leave its timer running for 10 s.
+      if (uid === INIT) this.deliver({ type: 'init', exposed: { type: `none, because ${error.message}` } });
+      else if (fails === 'all' || (fails === 'promises' && !isObservable)) this.deliver({ type: 'error', uid, error });
+    }
+    return this.ending.gone;
+  }
+
+  /** Drops the answers that nobody has asked for, of the calls up to this id. */
+  forget(upTo: number): void {
+    for (const [uid = INIT, call] of this.calls) {
+      if (uid > upTo) return;
+      if (call.isOver || uid === INIT) this.calls.delete(uid);
+      // The first answer says whether a promise or an Observable follows.
+      else call.missed.splice(1);
+    }
+  }
+
+  private lose(failure: Failure | undefined, exitCode?: number): void {
+    if (this.loss || this.ending) return;
+    this.loss = lossOf({ failure, exitCode, atStart: false });
+    for (const tell of this.onLoss) tell(this.loss);
+  }
+
+  private sent(data: Message | undefined): void {
+    if (typeof data?.uid !== 'number') return;
+    const { type, uid } = data;
+    if (type === 'cancel') this.calls.delete(uid);
+    if (type !== 'run') return;
+    this.lastCall = uid;
+    this.calls.set(uid, newCall());
+    if (this.ending) this.deliver({ type: 'error', uid, error: this.ending.error });
+  }
+
+  private receive(data: Message | undefined): void {
+    if (this.ending) return;
+    // threads.js catches such an error in the worker, which then lives on in an unknown state.
+    if (data?.type !== 'uncaughtError') return this.deliver(data);
+    if (this.calls.get(INIT)?.isOver !== false) this.deliver(data);
+    this.lose(failureOf(revived(data.error)));
+  }
+
+  private deliver(data: Message | undefined): void {
+    const uid = data?.type === 'init' ? INIT : data?.uid;
+    const call = this.calls.get(uid);
+    for (const listener of [...this.listeners]) this.offer(listener, data, call);
+    if (!data || !call) return;
+    call.isObservable ||= data.resultType === 'observable';
+    call.isOver ||= uid === INIT || data.type === 'error' || data.complete === true;
+    if (!call.isHeard) call.missed.push(data);
+    else if (call.isOver) this.calls.delete(uid);
+  }
+
+  /** The listener of a call reads the `type` of its own answers only. That is how it is recognised. */
+  private offer(listener: Listener, data: Message | undefined, call: Call | undefined): void {
+    if (!this.listeners.has(listener)) return;
+    if (!call || call.isHeard) return listener({ data } as never);
+    const marked = {
+      ...data,
+      get type() {
+        call.isHeard = true;
+        return data?.type;
+      },
+    };
+    listener({ data: marked } as never);
+  }
+
+  private listen(listener: Listener): void {
+    this.listeners.add(listener);
+    this.holdProcess();
+    queueMicrotask(() => {
+      for (const [uid, call] of this.calls) {
+        if (call.isHeard || call.missed.length === 0) continue;
+        this.offer(listener, call.missed[0], call);
+        if (!call.isHeard) continue;
+        for (const data of call.missed.splice(0).slice(1)) this.offer(listener, data, call);
+        if (call.isOver) this.calls.delete(uid);
+      }
+    });
+  }
+
+  /** In Node, a listener keeps the process alive even after `worker.unref()`. These listeners must do so too. */
+  private holdProcess(): void {
+    if (this.listeners.size > 0 && !this.ending) this.keepAlive ??= setInterval(() => undefined, LONGEST_MS);
+    else {
+      clearInterval(this.keepAlive);
+      this.keepAlive = undefined;
+    }
+  }
+}
+
+/** Makes an error of what threads.js sends for one. */
+function revived(sent: unknown): unknown {
+  const { __error_marker: marker, name, message, stack } = (sent ?? {}) as Record<string, string | undefined>;
+  return marker ? Object.assign(new Error(message), { name, stack }) : sent;
+}

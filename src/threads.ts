@@ -1,0 +1,27 @@
+/**
+ * The `Pool` of threads.js, for programs that use it already: it replaces dead workers, and settles every task.
+ * It needs the package `threads`, and passes on `spawn`, `Worker`, `Thread` and the rest of it unchanged.
+ *
+ * @module rearguard/threads
+ * @group Reference
+ */
+
+export {
+  BlobWorker,
+  DefaultSerializer,
+  type ExposedAs,
+  type FunctionThread,
+  type JsonSerializable,
+  type ModuleThread,
+  registerSerializer,
+  type Serializer,
+  type SerializerImplementation,
+  spawn,
+  Thread,
+  Transfer,
+  type TransferDescriptor,
+  Worker,
+  // @ts-expect-error: threads.js has types only for `require`. The declarations of the build are CommonJS, so they find them.
+} from 'threads';
+export { Pool, type PoolConstructor } from './addons/threads/pool.js';
+export { type PoolEvent, PoolEventType, type PoolOptions, type QueuedTask } from './addons/threads/pool-types.js';
