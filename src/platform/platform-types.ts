@@ -178,3 +178,10 @@ export interface Signals {
   /** Sets the exit code of the process, without ending it. */
   exitCode(code: number): void;
 }
+
+/** Tells of the workers that a function of the user makes. */
+export interface WorkerNotices {
+  /** Runs that function. */
+  during<R>(work: () => R): R;
+  stop(): void;
+}

@@ -1,6 +1,6 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
 export { checkHooks, checkWorker } from '../crew/check-worker.js';
-export type { Crew, CrewEvents, Outage } from '../crew/crew.js';
+export { Crew, type CrewConfig, type CrewEvents, type Outage } from '../crew/crew.js';
 export { inlineLinks } from '../crew/link/inline/inline-link.js';
 export { soon } from '../crew/link/inline/simulated-channel.js';
 export type { Link, LinkEvents, Loss, OpenLink } from '../crew/link/link.js';

@@ -29,7 +29,7 @@ export class SpawnedLink<W> implements Link {
   /** The running tasks, the oldest first, each with the id of the last call before it. */
   readonly tasks: Map<object, number> = new Map();
   private worker: WatchedWorker | undefined;
-  /** The workers that the user's function has made so far. Only Node tells of them. */
+  /** The workers that the user's function has made so far. */
   private made: WatchedWorker[] = [];
   private readonly name: string;
   private readonly events: LinkEvents;
@@ -39,17 +39,17 @@ export class SpawnedLink<W> implements Link {
     this.id = id;
     this.name = name;
     this.events = events;
-    const notices = noticeWorkers?.((worker) => this.notice(worker as RawWorker));
+    const notices = noticeWorkers((worker) => this.notice(worker as RawWorker));
     const spawn = async (): Promise<W> => {
       try {
-        return notices ? notices.during(spawnWorker) : spawnWorker();
+        return notices.during(spawnWorker);
       } catch (error) {
         this.thrown = { error };
         throw error;
       }
     };
     spawn()
-      .finally(() => notices?.stop())
+      .finally(() => notices.stop())
       .then(
         (thread) => this.spawned(thread),
         (error) => this.failToStart(error),
@@ -90,7 +90,7 @@ export class SpawnedLink<W> implements Link {
     return undefined;
   }
 
-  /** Without a listener, a worker that cannot load its file would end the whole process. */
+  /** A worker that cannot load its file would end the whole process in Node, and let a page wait for a timeout. */
   private notice(raw: RawWorker): void {
     // Other workers, such as that of a loader, are not those of threads.js.
     if (typeof raw.addEventListener !== 'function') return;

@@ -1,18 +1,10 @@
-import { Subject } from 'rxjs';
+import { asyncScheduler, Subject } from 'rxjs';
 import { Observable } from 'threads/observable';
-import { captureContext } from '#platform';
+import { captureContext, warn } from '#platform';
 import { ArrayQueue } from '../../base/collections/array-queue.js';
-import { PoolClosedError, QueueFullError } from '../../base/errors/error-classes.js';
-import { wallClock } from '../../platform/clocks.js';
+import { PoolClosedError, QueueFullError, SpawnError } from '../../base/errors/error-classes.js';
 import { callable } from '../../platform/option-rules.js';
-import {
-  type Crew,
-  checkPoolOptions,
-  createCrew,
-  type LinkEvents,
-  type Loss,
-  noWorkersError,
-} from '../../pool/extension.js';
+import { Crew, type CrewConfig, type LinkEvents, type Loss } from '../../pool/extension.js';
 import type { PoolEvent, QueuedTask } from './pool-types.js';
 import { SpawnedLink } from './spawned-link.js';
 
@@ -42,6 +34,9 @@ interface Waiter {
   idle(): void;
   reject(error: unknown): void;
 }
+
+const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
+  new SpawnError(`no worker can be started: the last one ${reason}`, { cause });
 
 const ignore = (): void => undefined;
 
@@ -82,8 +77,20 @@ export class ThreadPool<W> {
 
   constructor(spawnWorker: () => PromiseLike<W>, settings: Settings) {
     this.settings = settings;
-    const open = (id: number, events: LinkEvents) => this.open(id, events, spawnWorker);
-    this.crew = createCrew(checkPoolOptions(undefined, settings), open, wallClock, {
+    const inContext = captureContext();
+    const config: CrewConfig = {
+      size: { min: settings.size, max: settings.size },
+      concurrency: settings.concurrency,
+      idleTimeout: Number.POSITIVE_INFINITY,
+      // These workers have no teardown to wait for.
+      stopTimeout: 0,
+      recycle: {},
+      open: (id, events) => inContext(() => this.open(id, events, spawnWorker)),
+      clock: asyncScheduler,
+      seed: Math.random(),
+      warn,
+    };
+    this.crew = new Crew(config, {
       frame: (_, { type }) => type === 'ready' && this.workersChanged(),
       lost: (id) => this.lost(id),
       outage: (outage) => outage && this.failBacklog(outage.loss),

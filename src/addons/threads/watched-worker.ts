@@ -5,8 +5,8 @@ type Listener = (event: never) => void;
 
 /** A `Worker` of threads.js. In Node it is also an event emitter. */
 export interface RawWorker {
-  addEventListener(type: string, listener: Listener): void;
-  removeEventListener(type: string, listener: Listener): void;
+  addEventListener(type: string, listener: Listener, options?: unknown): void;
+  removeEventListener(type: string, listener: Listener, options?: unknown): void;
   postMessage(data: unknown, transfer?: unknown): void;
   terminate(): unknown;
   on?(type: string, listener: Listener): void;
@@ -85,12 +85,14 @@ export class WatchedWorker {
       add('messageerror', unreadable);
       add('error', (event: { message?: string; preventDefault?(): void }) => {
         event.preventDefault?.();
-        this.lose(failureOf(new Error(event.message)));
+        this.lose(failureOf(new Error(event.message ?? 'the worker file could not be loaded')));
       });
     }
-    worker.addEventListener = (type, listener) => (type === 'message' ? this.listen(listener) : add(type, listener));
-    worker.removeEventListener = (type, listener) => {
-      if (type !== 'message' || !this.listeners.delete(listener)) return remove(type, listener);
+    // A listener with options is none of threads.js.
+    worker.addEventListener = (type, listener, options) =>
+      type === 'message' && options === undefined ? this.listen(listener) : add(type, listener, options);
+    worker.removeEventListener = (type, listener, options) => {
+      if (type !== 'message' || !this.listeners.delete(listener)) return remove(type, listener, options);
       this.holdProcess();
     };
     worker.postMessage = (data, transfer) => {

@@ -7,7 +7,6 @@ import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspect
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
-import type { noticeWorkers as noticeWorkersInNode } from '../node/start/notice-workers.js';
 import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
@@ -90,6 +89,7 @@ export const afterPendingEvents = (then: () => void): void => void nextTurn(() =
 export const afterThreadPoolWork = (then: () => void): void => then();
 
 export { warn, warnOnce } from './console-warnings.js';
+export { noticeWorkers } from './notice-workers.js';
 
 /** How `bundleWorkers` marks the URL of a file that webpack or Rspack made: `type` is `undefined` if the file is no ES module. */
 interface UrlOfBundle extends URL {
@@ -225,9 +225,6 @@ export const carriers: typeof carriersInNode | undefined = undefined;
 
 /** Workers of a page inherit nothing. */
 export const noteOrigin: typeof noteOriginInNode | undefined = undefined;
-
-/** Browsers do not tell when a worker is made. */
-export const noticeWorkers: typeof noticeWorkersInNode | undefined = undefined;
 
 /** Browsers have no diagnostics channels. */
 export const channels: OpenChannels | undefined = undefined;

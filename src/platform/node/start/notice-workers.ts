@@ -1,13 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { WorkerNotices } from '../../platform-types.js';
 
-export interface WorkerNotices {
-  /** Runs a function of the user. The workers that it makes are noticed, also after an `await`. */
-  during<R>(work: () => R): R;
-  stop(): void;
-}
-
-/** Tells of the workers that a function makes, from within their constructor. So none of their events is missed. */
+/** Tells of the workers that a function makes, from within their constructor. So none of their events is missed. It also sees those made after an `await`. */
 export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices {
   const inside = new AsyncLocalStorage<true>();
   const created = (message: unknown): void => {

@@ -1,0 +1,36 @@
+import type { WorkerNotices } from '../platform-types.js';
+
+type Listen = (this: Listening, ...args: unknown[]) => void;
+interface Listening {
+  addEventListener: Listen;
+}
+declare const Worker: { readonly prototype: Listening } | undefined;
+
+/**
+ * Tells of the workers that a function makes and listens to, before their first event. Browsers have no hook for that,
+ * so `addEventListener` of workers is replaced until the function returns. What it does after an `await` is not seen.
+ */
+export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices {
+  return {
+    during(work) {
+      if (typeof Worker === 'undefined') return work();
+      const { prototype } = Worker;
+      const own = Object.getOwnPropertyDescriptor(prototype, 'addEventListener');
+      const listen = prototype.addEventListener;
+      const seen = new WeakSet();
+      prototype.addEventListener = function (...args) {
+        if (seen.has(this)) return listen.apply(this, args);
+        seen.add(this);
+        noticed(this);
+        this.addEventListener(...args);
+      };
+      try {
+        return work();
+      } finally {
+        if (own) Object.defineProperty(prototype, 'addEventListener', own);
+        else Reflect.deleteProperty(prototype, 'addEventListener');
+      }
+    },
+    stop: () => undefined,
+  };
+}

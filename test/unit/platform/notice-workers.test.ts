@@ -1,0 +1,19 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { noticeWorkers } from '../../../src/platform/browser/notice-workers.js';
+
+it('in a page, tells once of a worker that a function listens to, and leaves the class as it was', () => {
+  class Worker extends EventTarget {}
+  Object.assign(globalThis, { Worker });
+  onTestFinished(() => void Reflect.deleteProperty(globalThis, 'Worker'));
+  const [worker, other] = [new Worker(), new Worker()];
+  const heard: unknown[] = [];
+  const listenAndThrow = (): never => {
+    for (const name of ['first', 'second']) worker.addEventListener('message', () => heard.push(name));
+    throw new Error('no');
+  };
+  expect(() => noticeWorkers((each) => heard.push(each === worker)).during(listenAndThrow)).toThrow('no');
+  other.addEventListener('message', () => undefined);
+  worker.dispatchEvent(new Event('message'));
+  expect(heard).toEqual([true, 'first', 'second']);
+  expect(Object.hasOwn(Worker.prototype, 'addEventListener')).toBe(false);
+});
