@@ -32,6 +32,7 @@ export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/time
 export { PoolMembership } from '../quorum/pool-members.js';
 export type { MemberHandle } from '../quorum/quorum-members.js';
 export { makeSink, type ResultConsumer } from '../results/make-sink.js';
+export { orderedSink } from '../results/ordered-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { RetryAfterError } from '../worker/retry-after-error.js';
 export { selectSolver } from '../worker/select-solver.js';
@@ -67,6 +68,6 @@ export { eta, ThroughputMeter } from './status/throughput.js';
 export { DEFAULT_BYTES } from './streams/byte-limit.js';
 export { type Destination, sourceFor, streamFrom, streamOf } from './streams/feed-request.js';
 export { streams } from './streams/result-streams.js';
-export type { KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
+export type { KeptResults, KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
 export { assemblePool } from './topology.js';
 export { noWorkersError, replacementWarning, sickWarning } from './worker-events.js';

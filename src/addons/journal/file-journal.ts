@@ -2,6 +2,7 @@ import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
 import type { CheckedSolveOptions, KeptStream, StreamJournal } from '../../pool/extension.js';
+import { withPipes } from './delivery/result-duplex.js';
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
 import { DISK, type Disk, JournalFile } from './journal-file.js';
@@ -69,7 +70,7 @@ export interface FileJournal extends Journal {
   compact(): Promise<void>;
 }
 
-const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
+const RULES: Rules<Omit<JournalSettings, 'path' | 'disk' | 'wrap'>> = {
   replay: or(oneOf('none', 'results'), 'none'),
   retryFailed: or(flag, false),
   repeatedIds: or(oneOf('error', 'skip'), 'error'),
@@ -120,13 +121,18 @@ export function fileJournal(path: string, options?: FileJournalOptions): FileJou
   return journalOn(DISK, path, options);
 }
 
-/** Like `fileJournal`, on a disk of your own. */
-export function journalOn(disk: Disk, path: string, options?: FileJournalOptions): FileJournal & StreamJournal {
+/** Like `fileJournal`, on a disk of your own. See `JournalSettings.wrap`. */
+export function journalOn(
+  disk: Disk,
+  path: string,
+  options?: FileJournalOptions,
+  wrap?: JournalSettings['wrap'],
+): FileJournal & StreamJournal {
   const checkedPath = need<string>('the path of a file', (given) => typeof given === 'string' && given !== '')(
     path,
     'path',
   );
-  const settings: JournalSettings = { ...checkAll(options, RULES), path: checkedPath, disk };
+  const settings: JournalSettings = { ...checkAll(options, RULES), path: checkedPath, disk, wrap };
   return {
     path: checkedPath,
     job: settings.job,
@@ -134,6 +140,7 @@ export function journalOn(disk: Disk, path: string, options?: FileJournalOptions
       checkStream(stream);
       return () => new JournalRun(stream, settings);
     },
+    withPipes,
     compact: () => compact(settings),
   };
 }

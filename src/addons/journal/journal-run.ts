@@ -1,29 +1,23 @@
+import { warn } from '#platform';
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { OpenSource, Restored } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
-import type {
-  Dispatcher,
-  KeptRun,
-  KeptStream,
-  MakeSink,
-  ResultConsumer,
-  ResultSink,
-  SinkEvents,
+import {
+  type Dispatcher,
+  type KeptRun,
+  type KeptStream,
+  type MakeSink,
+  type ResultConsumer,
+  type ResultSink,
+  type SinkEvents,
+  taskError,
 } from '../../pool/extension.js';
 import { atExit } from './at-exit.js';
 import { CrashFile } from './crashes/crash-file.js';
 import { CrashWatch } from './crashes/crash-watch.js';
 import { OutcomeIndex } from './delivery/outcome-index.js';
-import {
-  type Header,
-  headerText,
-  type Identity,
-  type Job,
-  startedText,
-  takenText,
-  VERSION,
-} from './format/record-text.js';
+import { headerText, type Identity, type Job, startedText, takenText, VERSION } from './format/record-text.js';
 import { inTurns } from './in-turns.js';
 import { isSameJob, jobName, jobOf } from './job/job-identity.js';
 import { JournalError } from './journal-error.js';
@@ -47,6 +41,8 @@ export interface JournalSettings {
   readonly repeatedIds: 'error' | 'skip';
   readonly syncMs: number | 'always';
   readonly disk: Disk;
+  /** Changes what receives the stored outcomes. Its `check` is asked before one is stored. */
+  readonly wrap?: ((make: MakeSink) => MakeSink) | undefined;
 }
 
 /** What the consumer has taken is written down after this time. After a crash it may get the outcomes of this time again. */
@@ -130,7 +126,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     this.events = events;
     this.keepsFailures =
       target.wanted === 'outcomes' || (this.options.deadLetters ?? this.options.onOutcome) !== undefined;
-    return new JournalSink(this, make, target, events);
+    return new JournalSink(this, this.settings.wrap?.(make) ?? make, target, events);
   }
 
   append(text: string | Uint8Array, stored: () => void): void {
@@ -265,8 +261,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   /** Reads the journal, and prepares it for more. @throws JournalError */
   private *read(): Generator<void, KnownOutcomes> {
-    const { retryFailed, disk } = this.settings;
-    const job = jobOf(this.stream, this.settings.job, this.settings.path, this.real);
+    const { retryFailed, disk, path } = this.settings;
+    const job = jobOf(this.stream, this.settings.job, path, this.real);
     let file = this.file as JournalFile;
     let { header, known } = yield* readOutcomes(file);
     const before = known.job ?? header?.job;
@@ -274,15 +270,19 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     if (before && known.count === 0 && !isSameJob(before, job)) {
       file.truncate(0);
       ({ header, known } = yield* readOutcomes(file));
-    }
-    if (header) this.refuseOther(header, before ?? job, job);
+    } else if (before) this.refuseOther(before, job);
+    if (header) this.refuseOtherIdentity(header.tasks);
     const at = Date.now();
     const tasks = this.identity;
     const retried = retryFailed ? known.failed : 0;
     const first = headerText({ version: VERSION, job, tasks, at });
     // Somebody has deleted a damaged first line. The records still show how the tasks are known.
     const isHeadless = !header && known.torn < file.size;
-    if (isHeadless && known.count > 0) this.refuseOtherIdentity(known.hasNames ? 'id' : 'number');
+    if (isHeadless && known.count > 0) {
+      this.refuseOtherIdentity(known.hasNames ? 'id' : 'number');
+      if (!before)
+        warn(`the journal ${path} has lost the line that names its job: it now belongs to [${jobName(job)}]`);
+    }
     // In a new file, a frozen run that wakes up cannot write between our records.
     if (retried > 0 || isHeadless || file.lock.isSeized) {
       yield* rewrite(file, disk, known, { withoutFailed: retryFailed, header: header ? undefined : first });
@@ -291,8 +291,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       ({ header, known } = yield* readOutcomes(file));
     }
     if (known.torn > 0) file.truncate(file.size - known.torn);
-    const changed = JSON.stringify(job) === JSON.stringify(before) ? undefined : job;
-    file.append(header ? startedText(at, known.torn, changed) : first);
+    file.append(header ? startedText(at, known.torn, job) : first);
     this.watchCrashes(header?.at ?? at, retried);
     if (this.acknowledges) this.index = new OutcomeIndex(file);
     if (this.index) yield* this.index.update();
@@ -316,13 +315,12 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   }
 
   /** @throws JournalError: the journal belongs to another job */
-  private refuseOther({ tasks }: Header, before: Job, job: Job): void {
+  private refuseOther(before: Job, job: Job): void {
     if (!this.settings.force && !isSameJob(before, job)) {
       throw this.problem(
         `this is the journal of another job: of [${jobName(before)}], not of [${jobName(job)}]. Give each job its own journal, or set force (--force) to count its outcomes for this job`,
       );
     }
-    this.refuseOtherIdentity(tasks);
   }
 
   private refuseOtherIdentity(tasks: Identity): void {
@@ -367,6 +365,18 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       deliver(restored);
       if (restored.results.length === 0 && !last) this.taken.take(place);
     }
+  }
+
+  failNameless(task: unknown, index: number, cause: Error, deliver: (restored: Restored) => void): void {
+    if (!this.keepsFailures) throw cause;
+    const error = taskError({ value: task, index, attempts: 0 } as Task, cause);
+    const last = { attempt: 1, workerId: 0, ranMs: 0, error };
+    // It has no place in the file.
+    const receipt = new Receipt(error, { open: 1, outcome: undefined });
+    receipt.isRestored = true;
+    this.restoredFailures.set(last, receipt);
+    this.taken.restoring++;
+    deliver({ values: [task], results: [], times: [0], history: [last] });
   }
 
   waitForRoom(goOn: () => void): boolean {
