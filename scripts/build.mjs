@@ -112,6 +112,14 @@ const PACKAGE = [
     output: NODE_OUTPUT,
   })),
 
+  // The entry of workers that do not call `exposeSolver`. It finds worker.js beside itself.
+  {
+    ...NODE,
+    input: { loader: 'src/platform/node/loader/loader.ts' },
+    plugins: [licences(), builtinsWithoutImport()],
+    output: NODE_OUTPUT,
+  },
+
   // Pages and their workers.
   {
     ...COMMON,

@@ -7,6 +7,7 @@ import type { TransferList } from '../base/contract/transfer-list.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { Revoked } from '../base/wire/task-claims.js';
 import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/wire/worker-frames.js';
+import { AbortedTasks } from './aborted-tasks.js';
 import type { CrewSize } from './crew-size.js';
 import type { Loss, OpenLink } from './link/link.js';
 import { lowLimitWarning, STAGGER } from './recycle-policy.js';
@@ -201,6 +202,7 @@ export class Crew {
     const worker = this.workers.get(id);
     if (!worker) return;
     worker.link.send(frame, transfer);
+    worker.aborted?.sent(frame, transfer !== undefined);
     if (frame.type !== 'tasks') return;
     worker.inHand += frame.values.length;
     if (worker.link.collect) this.collectLater();
@@ -308,10 +310,15 @@ export class Crew {
   private collectLater(): void {
     this.collectTimer ??= this.config.background?.(() => {
       this.collectTimer = undefined;
-      for (const { link, inHand } of this.workers.values()) {
+      for (const worker of this.workers.values()) {
+        const { id, link, inHand, aborted } = worker;
         if (inHand === 0) continue;
         this.collectLater();
         link.collect?.();
+        if (!aborted?.isStuck(() => link.running())) continue;
+        worker.aborted = undefined;
+        this.terminateWorker(id, 'was ended by force: its task was aborted');
+        this.events.retiring(id);
       }
     }, COLLECT_MS);
   }
@@ -348,10 +355,12 @@ export class Crew {
       const warning = !this.hasWarnedOfLimit && frame.memory && lowLimitWarning(this.config.recycle, frame.memory);
       if (warning) this.config.warn?.(warning);
       this.hasWarnedOfLimit ||= !!warning;
+      if (frame.ignoresAbort) worker.aborted = new AbortedTasks();
       this.events.offered?.(frame.offer);
       return this.ready(worker);
     }
     if (frame.type === 'outcomes') return this.answered(worker, frame);
+    if (frame.type === 'emits') return worker.aborted?.emits(frame.lease);
     if (frame.type === 'spoiled') return this.recycle(worker.id, frame.isBroken);
     if (frame.type === 'returned') this.onRevoked(worker, frame.leases);
     const isExcused = frame.type === 'stopped' && worker.spoiled === 'broken';
@@ -361,6 +370,7 @@ export class Crew {
   }
 
   private onRevoked(worker: SupervisedWorker, leases: readonly LeaseId[]): void {
+    worker.aborted?.ended(leases, leases.length);
     worker.inHand = Math.max(0, worker.inHand - leases.length);
     this.lifecycle.report(worker);
     this.lifecycle.stopWhenIdle(worker);

@@ -1,6 +1,7 @@
 import type { MemberState } from '../base/contract/quorum.js';
 import type { WorkerId } from '../base/contract/task.js';
 import type { MemoryUse, OutcomesFrame } from '../base/wire/worker-frames.js';
+import type { AbortedTasks } from './aborted-tasks.js';
 import type { Headcount } from './crew-size.js';
 import type { Link } from './link/link.js';
 import type { Service } from './recycle-policy.js';
@@ -57,6 +58,8 @@ export interface SupervisedWorker extends Service {
   retired: boolean;
   /** Set while the worker is being terminated because of a task: the reason to report. */
   terminationReason: string | undefined;
+  /** Only if its functions cannot see an abort. */
+  aborted: AbortedTasks | undefined;
   idleTimer: CancelTimer | undefined;
   ageTimer: CancelTimer | undefined;
   stopTimer: CancelTimer | undefined;
@@ -92,6 +95,7 @@ export function newSupervisedWorker(id: WorkerId, slot: WorkerSlot, link: Link, 
     idledOut: false,
     retired: false,
     terminationReason: undefined,
+    aborted: undefined,
     idleTimer: undefined,
     ageTimer: undefined,
     stopTimer: undefined,
@@ -118,7 +122,8 @@ export const isSteady = (worker: SupervisedWorker): boolean =>
 export const isListening = ({ phase }: SupervisedWorker): boolean => phase === 'ready' || phase === 'retiring';
 
 /** Updates the counters of a worker after it has sent outcomes. */
-export function noteOutcomes(worker: SupervisedWorker, { values, memory }: OutcomesFrame): void {
+export function noteOutcomes(worker: SupervisedWorker, { leases, values, memory }: OutcomesFrame): void {
+  worker.aborted?.ended(leases, values.length);
   worker.inHand = Math.max(0, worker.inHand - values.length);
   worker.answered += values.length;
   worker.memory = memory ?? worker.memory;

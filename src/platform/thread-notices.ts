@@ -14,6 +14,8 @@ export type Notice =
     }
   /** The thread closes itself. `running` are the leases that it had begun and not ended. */
   | { readonly type: 'closed'; readonly running?: readonly LeaseId[] | undefined }
+  /** The file has loaded and has something pending, but the loader has found no solver in it. */
+  | { readonly type: 'no-solver'; readonly file: string }
   /** A message of the control call. The main thread sends these too. */
   | { readonly type: 'control'; readonly message: unknown };
 

@@ -10,6 +10,7 @@ import {
   warn,
   warnOnce,
 } from '#platform';
+import { argumentsOf } from '../base/interop/foreign-solver.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { OpenLink } from '../crew/link/link.js';
@@ -17,6 +18,7 @@ import { threadLinks } from '../crew/link/thread/thread-link.js';
 import { windowLinks } from '../crew/link/window-link.js';
 import type { StartTimer } from '../crew/timers.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
+import { refusal } from '../platform/option-rules.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 import { checkWindowLimits } from './options/window-option-rules.js';
 
@@ -33,7 +35,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
 }
 
 function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
-  const { concurrency, startTimeout, recycle, checkClones } = options;
+  const { concurrency, startTimeout, recycle, checkClones, spread } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
   const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
   const setupData = cloneOption('setupData', options.setupData, rules);
@@ -41,13 +43,15 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
     const { faults, links = inlineLinks } = worker;
-    const open = links({ ...linkConfig, module: worker as never, faults, clock: clockOf(worker) });
+    const module = spread ? { ...worker, solve: spreading(worker) } : worker;
+    const open = links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
     return Object.assign(open, { logs: undefined });
   }
   const logs = openLogs?.(options.logs);
   const lingering = lingeringThreads?.(options, wallClock);
   const open = threadLinks({
     ...linkConfig,
+    spread,
     source: worker,
     thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
     startTimeout,
@@ -57,6 +61,13 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
     logs: options.logs,
   });
   return Object.assign(open, { lingering, logs });
+}
+
+/** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
+function spreading<T, R>({ solve, isBare, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
+  if (offer || !(isBare || links))
+    throw refusal('spread', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
+  return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
 }
 
 const INLINE_WARNING =

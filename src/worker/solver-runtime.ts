@@ -39,19 +39,25 @@ export class SolverRuntime {
     const post: ThreadEnv['post'] = (message, transfer) => {
       if (this.phase !== 'left') env.post(message, transfer);
     };
-    this.runner = new TaskRunner(module.solve, welcome, { ...env, post }, () => this.stopIfRequested());
+    this.runner = new TaskRunner(module, welcome, { ...env, post }, () => this.stopIfRequested());
   }
 
   /** Runs `setup`, then reports `ready` or `failed`. */
   start(): void {
+    const { spread, setupData } = this.welcome;
     callMaybeAsync(
-      () => callHook(this.module.hooks, 'setup', this.welcome.setupData),
+      () => callHook(this.module.hooks, 'setup', ...(spread && Array.isArray(setupData) ? setupData : [setupData])),
       () => {
         if (this.isOver) return;
         this.phase = 'working';
-        const { offer } = this.module;
+        const { offer, isForeign: ignoresAbort } = this.module;
         const memory = this.welcome.reportsMemory && this.env.memory();
-        this.env.post({ type: 'ready', ...(offer && { offer }), ...(memory && { memory }) });
+        this.env.post({
+          type: 'ready',
+          ...(offer && { offer }),
+          ...(memory && { memory }),
+          ...(ignoresAbort && { ignoresAbort }),
+        });
         this.hookPending = false;
         this.handleHeld();
       },

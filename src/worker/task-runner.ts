@@ -1,4 +1,4 @@
-import type { Solve } from '../base/contract/solver.js';
+import type { Solve, SolverModule } from '../base/contract/solver.js';
 import type { LeaseId } from '../base/contract/task.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { decodeError, restMsOf } from '../base/wire/decode-error.js';
@@ -40,6 +40,7 @@ export class TaskRunner {
   /** Milliseconds to add to the time of this thread to get the time of the pool. */
   private readonly toPoolClock: number;
   private readonly solve: Solve<unknown, unknown>;
+  private readonly isForeign: boolean;
   private readonly welcome: TaskWorker;
   private readonly env: ThreadEnv;
   private readonly outbox: Outbox;
@@ -47,9 +48,10 @@ export class TaskRunner {
   private readonly onIdle: () => void;
   private readonly resume = (): void => this.pump();
 
-  constructor(solve: Solve<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, onIdle: () => void) {
+  constructor(module: SolverModule<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, onIdle: () => void) {
     const shared = welcome.leaseFile ?? (welcome.shared && new ThreadMemory(welcome.shared));
-    this.solve = solve;
+    this.solve = module.solve;
+    this.isForeign = module.isForeign === true;
     this.env = env;
     this.claims = shared && new TaskClaims(shared);
     this.outbox = new Outbox(welcome, env, shared);
@@ -273,6 +275,7 @@ export class TaskRunner {
   }
 
   private emit(task: RunningTask, results: MultiResult): number {
+    if (this.isForeign) this.env.post({ type: 'emits', lease: task.lease });
     this.inTask(task, () => this.multiResults.begin(task, results));
     return this.env.now();
   }

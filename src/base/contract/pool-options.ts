@@ -329,6 +329,13 @@ export interface PoolOptions<T = unknown> {
    * runs on your own thread prints as usual. Default `inherit`.
    */
   readonly logs?: 'inherit' | 'capture' | 'ignore' | undefined;
+  /**
+   * Whether each task is an array of arguments, as in `[2, 3]` for `add(a, b)`. It is for functions that get no context:
+   * those of a plain module or of `expose`, and one that runs on this thread. A task that is no array fails with a
+   * `TaskError`. A `setupData` that is an array is spread too, like `setupArgs` of jest-worker. A worker that calls
+   * `exposeSolver` refuses the option. Default `false`: the task is the only argument.
+   */
+  readonly spread?: boolean | undefined;
   /** Name of the worker threads, shown by debuggers. Default `rearguard`. */
   readonly name?: string | undefined;
   /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. */
@@ -371,8 +378,8 @@ export type Rerun = 'skip' | 'repeat' | 'fail';
 /** Options of one stream of tasks. An option that is `undefined` has its default. */
 export interface SolveOptions<T, R, P = R> {
   /**
-   * Name of the solver of these tasks and their child tasks. Required if the worker file calls `exposeSolvers`, refused
-   * otherwise. If it is missing or unknown, no task runs, and the stream errors with an `OptionError`: at once, or when
+   * Name of the solver of these tasks and their child tasks. Required if the worker has only named solvers, refused
+   * if it has none. If it is missing or unknown, no task runs, and the stream errors with an `OptionError`: at once, or when
    * the first worker has started.
    */
   readonly solver?: string | undefined;
@@ -651,7 +658,7 @@ export interface WorkerPoolOptions<T, R, P = R> extends PoolOptions<T>, SolveOpt
  */
 export interface TaskOptions<T = unknown> {
   /**
-   * Name of the solver. Required if the worker file calls `exposeSolvers`, refused otherwise. If it is missing or
+   * Name of the solver. Required if the worker has only named solvers, refused if it has none. If it is missing or
    * unknown, `run` rejects with an `OptionError`: at once, or when the first worker has started.
    */
   readonly solver?: string | undefined;

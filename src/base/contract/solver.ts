@@ -104,7 +104,7 @@ export interface SolverHooks {
   onBroadcast?(message: unknown): unknown;
 }
 
-/** What a worker has in place of one solver of single tasks: the names of its solvers, or a batch solver. */
+/** What a worker has in place of one solver of single tasks: the names of its solvers (`''`: one has none), or a batch solver. */
 export type SolverOffer = readonly string[] | 'batch';
 
 declare const types: unique symbol;
@@ -115,6 +115,8 @@ export interface SolverModule<T, R> {
   readonly hooks: SolverHooks;
   /** @internal */
   readonly offer?: SolverOffer | undefined;
+  /** @internal Its functions get no context, so they cannot see an abort. */
+  readonly isForeign?: true | undefined;
   /** Exists only as a type, never at run time. */
   readonly [types]?: (task: T) => R;
 }

@@ -94,8 +94,8 @@ export class WorkerLostError<T = unknown> extends TaskError<T> {
 }
 
 /**
- * No worker could be started. Possible reasons: the file is missing, has a syntax error or does not call
- * `exposeSolver`, `setup` failed, or the worker was not ready within `startTimeout`. The message names the file.
+ * No worker could be started. Possible reasons: the file is missing, has a syntax error or offers no
+ * solver, `setup` failed, or the worker was not ready within `startTimeout`. The message names the file.
  */
 export class SpawnError extends RearguardError {
   override readonly name = 'SpawnError';

@@ -19,6 +19,8 @@ export interface WorkerInit extends CloneRules {
   readonly clockOrigin: number;
   /** Whether outcomes report the memory in use. */
   readonly reportsMemory: boolean;
+  /** See `PoolOptions.spread`. */
+  readonly spread?: boolean | undefined;
   /** See `Recycle.onErrors`. */
   readonly recycleOn?: readonly (string | number)[] | undefined;
   /** What happens to the text that the worker prints. Only in Node. */

@@ -120,8 +120,10 @@ export type WindowAnswer = unknown[] | Pick<OutcomesFrame, 'values' | 'failed'>;
 /** A frame from a worker to the main thread. */
 export type UpFrame =
   /** `setup` succeeded. The worker is idle and waits for tasks. */
-  /** `memory`: what the fresh worker uses, if `reportsMemory` is set. */
-  | { readonly type: 'ready'; readonly offer?: SolverOffer; readonly memory?: MemoryUse }
+  /** `memory`: what the fresh worker uses, if `reportsMemory` is set. `ignoresAbort`: its functions cannot see one. */
+  | { readonly type: 'ready'; readonly offer?: SolverOffer; readonly memory?: MemoryUse; readonly ignoresAbort?: true }
+  /** Only of a worker that `ignoresAbort`: this task gives several results, so the worker can close it. */
+  | { readonly type: 'emits'; readonly lease: LeaseId }
   /** `setup` or `onBroadcast` failed. */
   | { readonly type: 'failed'; readonly error: EncodedError }
   /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. With `isPart`, more may follow. */

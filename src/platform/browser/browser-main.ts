@@ -145,6 +145,7 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
       if (!isEnding) navigator.locks?.request(notice.lock, { signal: lockRequest.signal }, gone).catch(() => undefined);
       return;
     }
+    if (notice.type === 'no-solver') return;
     // The worker has sent this after everything else.
     if (notice.type === 'died') events.error(decodeError(notice.error));
     over(notice.running);

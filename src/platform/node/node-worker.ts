@@ -20,6 +20,7 @@ import type { WorkerWire } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { exposeControl, type ParentPort } from '../threads-js/expose-control.js';
 import { afterMessages } from './after-messages.js';
+import { currentLoader } from './loader/loader-mark.js';
 import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
 import { workerProcess } from './process/pipe-descriptors.js';
 import type { PoolPipe } from './process/pool-pipe.js';
@@ -35,6 +36,8 @@ export const mayBePoolThread = (): boolean =>
  * @param isOwn - whether the entry file made the call. If not, `work` waits until that file is loaded, because it may still make its own call after a top-level await.
  */
 export function whenStartedByPool(work: () => void, isOwn: boolean): void {
+  const loader = currentLoader();
+  if (loader) return loader.offer(work);
   const [, entry] = process.argv;
   if (isOwn || !entry || !isAbsolute(entry)) return work();
   // This import only waits for the file, which is already loading. If it fails, the thread fails as well.

@@ -17,6 +17,8 @@ import { profileWorker } from './inspector/cpu-profile.js';
 import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
+import { loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
+import { FILE } from './loader/loader-mark.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { postToWorker } from './post-to-worker.js';
 import { warnOnce } from './process-warnings.js';
@@ -31,7 +33,9 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
   try {
     worker = startMarked(() => {
       if (source.kind === 'factory') return checkedWorker(source.create());
-      const url = compiledFile(source.url);
+      const file = compiledFile(source.url);
+      const url = loaderFor(file, options) ?? file;
+      if (url !== file) setEnvironmentData(FILE, file.href);
       return limit ? startLimited(url, options, limit.heapMb) : newThread(url, options);
     });
   } catch (error) {
@@ -45,6 +49,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
   worker.on('message', (data) => {
     const notice = noticeOf(data);
     if (notice?.type === 'died') reported = { error: decodeError(notice.error), isFatal: notice.isFatal ?? false };
+    else if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file);
     else events.message(data);
   });
   worker.on('messageerror', (error) => events.error(error));
@@ -129,6 +134,7 @@ function startMarked(start: () => Worker): Worker {
   } finally {
     // `undefined` removes the entry.
     setEnvironmentData(MARK, own);
+    setEnvironmentData(FILE, undefined as never);
     sign(mark, threadId);
   }
 }

@@ -110,6 +110,7 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   ),
   ...nodeRules,
   name: or(text, 'rearguard'),
+  spread: or(flag),
   setupData: (given) => given,
   checkClones: (given, option) => (given === undefined ? isDevelopment() : flag(given, option)),
 });

@@ -56,6 +56,8 @@ export function exposeModule(module: SolverModule<unknown, unknown>, call: unkno
 }
 
 function begin(module: SolverModule<unknown, unknown>, port: unknown, sent: WorkerInit): number | undefined {
+  if (sent.spread && !module.isForeign)
+    throw new TypeError('spread must be left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   const wire = listen<unknown, unknown>(port, (message) => runtime.receive(unpackDown(message)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
   const captured = captureOutput?.(module, welcome.logs, wire.post);

@@ -36,7 +36,7 @@ export function haltOf(text: string, name: string): Halt {
   throw new UsageError(`--${name} must stand alone, or be like now or soon,fail=3: got ${JSON.stringify(text)}`);
 }
 
-const ONLY_FOR_WORKERS = 'nats name on solver window concurrency isolation recycle key priority id repeated-ids';
+const ONLY_FOR_WORKERS = 'nats name on solver spread window concurrency isolation recycle key priority id repeated-ids';
 
 /** @throws UsageError: there is no program, or an option does not fit. */
 export function programOf(

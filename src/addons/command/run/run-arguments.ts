@@ -26,12 +26,13 @@ const FLAGS = {
   outcomes: toggle('print each task with its result or error, not only results'),
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
   dead: flag(asText, 'FILE', 'write the tasks that failed to FILE'),
-  solver: flag(asText, 'NAME', 'one of exposeSolvers (--window N[,TIME]: for a batch solver)'),
+  solver: flag(asText, 'NAME', 'a named solver (--spread arguments; --window N[,TIME])'),
   window: flag(windowOf),
   size: { ...WORKER_FLAGS.size, help: undefined },
   concurrency: { ...WORKER_FLAGS.concurrency, help: 'tasks for each worker (--recycle N, --isolation process)' },
   isolation: { ...WORKER_FLAGS.isolation, help: undefined },
   recycle: { ...WORKER_FLAGS.recycle, help: undefined },
+  spread: { ...WORKER_FLAGS.spread, help: undefined },
   retry: flag(
     (text, name) => ({ attempts: wholeNumber(text, name) }),
     'N',
@@ -177,5 +178,5 @@ function journalOf(given: Given<typeof FLAGS>, program: Program | undefined): Ru
 
 function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
   const { recycle, retry, solver, ordered, size = given.jobs, concurrency, isolation, timeout, window, rate } = given;
-  return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate };
+  return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate, spread: given.spread };
 }

@@ -278,7 +278,8 @@ export class RemoteCrew implements PoolCrew {
 
   /** Learns the solvers of a host. Returns false if it has another kind of worker file than the pool. */
   private accept(name: string, offer: SolverOffer | undefined): boolean {
-    const kind = offer === 'batch' ? 'exposeBatchSolver' : offer ? 'exposeSolvers' : 'exposeSolver';
+    const kind =
+      offer === 'batch' ? 'exposeBatchSolver' : offer && !offer.includes('') ? 'exposeSolvers' : 'exposeSolver';
     const fits = (offer === 'batch') === (this.options.window !== undefined) && kind === (this.solverKind ?? kind);
     if (fits) {
       this.solverKind = kind;

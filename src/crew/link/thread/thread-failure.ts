@@ -76,11 +76,13 @@ export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
   return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
 }
 
+const PLAIN = ' A plain module must export a function, and needs a URL in Node, with the package rearguard installed';
+
 /** Returns the failure of a thread that ended by itself before its file called `exposeSolver` or `exposeScheduler`. */
 export const exitedBeforeReady = (exit: Exit, of: ThreadFile): Failure => ({
   what:
     exit.exitCode === 0
-      ? `ended before it was ready (exit code 0): ${callQuestion(of)}`
+      ? `ended before it was ready (exit code 0): ${callQuestion(of)}${of.call === 'exposeSolver' ? PLAIN : ''}`
       : `${reasonOf(undefined, exit)} while it loaded ${fileName(of)}`,
   cause: undefined,
 });

@@ -36,6 +36,8 @@ import {
 const LEAVE_MS = 500;
 /** Milliseconds that a thread has to exit after it was asked to. Then it is terminated. */
 const EXIT_REQUEST_MS = 250;
+/** The same if that is how its tasks are aborted. It still gets the time to leave a native call alone. */
+const HASTY_EXIT_MS = 100;
 /** Maximum number of times that a thread gets its `startTimeout` while files cannot be loaded. */
 const MAX_START_PERIODS = 10;
 /** The thread pool is busy if a trivial request takes longer than this. */
@@ -77,6 +79,7 @@ export class ThreadHandle<Down, Up> {
   private atStart = true;
   private terminated = false;
   private exitRequested = false;
+  private exitMs = EXIT_REQUEST_MS;
   /** A frame could not be read. Later frames are ignored, or a part could be taken for the whole. */
   private isDeaf = false;
   /** The thread has its port and receives frames as soon as its event loop is free. */
@@ -140,7 +143,8 @@ export class ThreadHandle<Down, Up> {
    * Called when the thread reports that it is ready, which ends its start timeout. Returns false if the thread has
    * failed before.
    */
-  ready(): boolean {
+  ready(ignoresAbort?: boolean): boolean {
+    if (ignoresAbort) this.exitMs = HASTY_EXIT_MS;
     if (this.failure) return false;
     if (this.phase !== 'starting') return true;
     this.phase = 'ready';
@@ -247,7 +251,7 @@ export class ThreadHandle<Down, Up> {
     this.exitRequested = true;
     if (!this.connected && this.phase === 'starting') return this.endThread();
     this.port.post({ type: 'exit' });
-    this.setTimer(EXIT_REQUEST_MS, () => this.endThread());
+    this.setTimer(this.exitMs, () => this.endThread());
   }
 
   private endThread(): void {

@@ -154,7 +154,7 @@ class ThreadLink implements Link {
       const hook = this.handle.isStarting ? 'setup' : 'onBroadcast';
       return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });
     }
-    if (frame.type === 'ready' && !this.handle.ready()) return;
+    if (frame.type === 'ready' && !this.handle.ready(frame.ignoresAbort)) return;
     if (frame.type === 'stopped') this.handle.leaving();
     this.events.frame(frame);
   }

@@ -3,6 +3,7 @@ import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { FeedId, KeyAndPriority, Marks, Task } from '../../../base/contract/task.js';
 import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
+import { unwrapMove } from '../../../base/interop/moved-value.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
 import { NO_KEY } from '../../../base/task-marks.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
@@ -142,7 +143,10 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
 function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pulled' }, commands: Command[]): void {
   const { values, marks, at, cancellable, delay, maxAttempts, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
-    const task = newTask(state, feed, feed.pulled, values[i], marks?.[i], timeout, at, event.transfer);
+    const move = unwrapMove(values[i]);
+    // Only a call moves. A window must be able to run again, and so must a stream, which may have a journal.
+    const transfer = event.transfer ?? (feed.maxUnsettled === 0 && !state.assigner ? move?.list : undefined);
+    const task = newTask(state, feed, feed.pulled, move ? move.value : values[i], marks?.[i], timeout, at, transfer);
     if (feed.adopt) Object.assign(task, feed.adopt(task));
     if (maxAttempts) Object.assign(task, { maxAttempts });
     if (delay) {

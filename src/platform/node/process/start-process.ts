@@ -21,6 +21,7 @@ import { SpinWait } from '../../spin-wait.js';
 import { noticeOf } from '../../thread-notices.js';
 import { afterMessages } from '../after-messages.js';
 import { compiledFile } from '../compiled-file.js';
+import { loaderFor, warnOfUnknownKind } from '../loader/choose-loader.js';
 import { isOwnEntry, refuseEndlessNesting } from '../start/endless-nesting.js';
 import { type Surroundings, surroundingsOf } from '../start/surroundings.js';
 import { MessageReader, toBytes } from './frame-bytes.js';
@@ -153,7 +154,8 @@ class WorkerProcess implements WorkerCarrier {
         if (!notice) {
           this.spinWait.gotWork(performance.now());
           this.frame(message);
-        } else if (notice.type !== 'died') events.message(message);
+        } else if (notice.type === 'no-solver') warnOfUnknownKind(notice.file);
+        else if (notice.type !== 'died') events.message(message);
         else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
       },
       (error) => this.unreadable(error),
@@ -192,11 +194,12 @@ function start(
   const output = options.logs ? 'pipe' : 'inherit';
   // A worker of the same file is no program.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
+  const loader = loaderFor(file, options);
   const args = [
     ...flags.flat(),
     ...limitFlags(options.resourceLimits),
     ...preloadFlags(isProgram),
-    fileURLToPath(file),
+    ...(loader ? [fileURLToPath(loader), file.href] : [fileURLToPath(file)]),
   ];
   // The program of Electron is Node only with this variable.
   if (process.versions.electron) env.ELECTRON_RUN_AS_NODE = '1';

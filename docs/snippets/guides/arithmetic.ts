@@ -1,0 +1,3 @@
+export default (n: number) => n * n;
+
+export const add = (a: number, b: number) => a + b;

@@ -1,0 +1,96 @@
+// The entry of a worker whose file does not show a call of `exposeSolver`. It loads that file and makes the call for it.
+import { writeSync } from 'node:fs';
+import { createRequire, Module } from 'node:module';
+import { extname } from 'node:path';
+import process from 'node:process';
+import { setImmediate, setTimeout } from 'node:timers';
+import { fileURLToPath } from 'node:url';
+import { getEnvironmentData, isMainThread, parentPort } from 'node:worker_threads';
+import type { Solve } from '../../../base/contract/solver.js';
+import { foreignSolver } from '../../../base/interop/foreign-solver.js';
+import type { Envelope } from '../../thread-notices.js';
+import { toBytes } from '../process/frame-bytes.js';
+import { UP } from '../process/pipe-descriptors.js';
+import { callsExpose, mustBeMain, textOf } from './file-text.js';
+import { findKind } from './find-kind.js';
+import { FILE, LOADER, type Loader } from './loader-mark.js';
+import { plainModule, type Transfer } from './plain-module.js';
+
+interface Runtime {
+  exposeSolver(solve: Solve<unknown, unknown>): object;
+  readonly transfer: Transfer;
+}
+
+/** A file that brings its own copy does not need it. */
+const loadRuntime = (): Promise<Runtime> => import(new URL('worker.js', import.meta.url).href);
+
+const url = new URL(String(isMainThread ? process.argv.splice(2, 1)[0] : getEnvironmentData(FILE)));
+const text = textOf(url);
+const loader: Loader = { url, offer: () => undefined };
+Reflect.set(process, LOADER, loader);
+
+async function load(offer: Loader['offer']): Promise<unknown> {
+  loader.offer = offer;
+  if (url.protocol !== 'file:') return import(url.href);
+  const path = fileURLToPath(url);
+  if (mustBeMain(text)) {
+    process.argv[1] = path;
+    Module.runMain(path);
+  }
+  try {
+    return await import(url.href);
+  } catch (error) {
+    // Compilers such as ts-node/register teach only `require` their extensions.
+    const require = createRequire(url);
+    const isUnknown = (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_UNKNOWN_FILE_EXTENSION';
+    if (!isUnknown || path.endsWith('.js') || !require.extensions[extname(path)]) throw error;
+    return { default: require(path) };
+  }
+}
+
+/** The listeners of the file do not hear the `beforeExit` that tells it: they would close what tasks need. */
+const idle = (ms: number): Promise<void> =>
+  new Promise((resolve) => {
+    const listeners = process.rawListeners('beforeExit') as (() => void)[];
+    const end = (): void => {
+      process.off('beforeExit', end);
+      for (const listener of listeners.splice(0)) process.on('beforeExit', listener);
+      // Promises alone do not keep a worker alive.
+      setImmediate(resolve);
+    };
+    process.removeAllListeners('beforeExit').on('beforeExit', end);
+    if (Number.isFinite(ms)) setTimeout(end, ms).unref();
+  });
+
+function warn(): void {
+  const notice: Envelope = { rearguard: { type: 'no-solver', file: url.href } };
+  if (isMainThread) writeSync(UP, toBytes(notice));
+  else parentPort?.postMessage(notice);
+}
+
+async function start(): Promise<void> {
+  const kind = await findKind({
+    isAnnounced: callsExpose(text),
+    watchers: [],
+    load,
+    functionsOf: async (module) => plainModule(module, (await loadRuntime()).transfer),
+    idle,
+    later: (work, ms) => void setTimeout(work, ms).unref(),
+    warn,
+  });
+  if (typeof kind === 'function') return kind();
+  const { exposeSolver } = await loadRuntime();
+  const module = foreignSolver(kind);
+  const ignore = loader.offer;
+  loader.offer = (begin) => begin();
+  // The worker begins later, with the object that this call returns.
+  Object.assign(exposeSolver(module.solve), module);
+  loader.offer = ignore;
+}
+
+// As an uncaught error, which no listener for rejections that the file has added can swallow.
+start().catch((error: unknown) =>
+  process.nextTick(() => {
+    throw error;
+  }),
+);

@@ -1,0 +1,80 @@
+import type { TransferList } from '../../../base/contract/transfer-list.js';
+import type { Foreign, ForeignCall } from '../../../base/interop/foreign-solver.js';
+import { isThenable } from '../../../base/interop/is-thenable.js';
+import { unwrapMove } from '../../../base/interop/moved-value.js';
+
+type Exports = Readonly<Record<string, unknown>>;
+type Handler = (...args: readonly unknown[]) => unknown;
+
+/** `transfer` of `rearguard/worker`. */
+export type Transfer = (value: unknown, list: TransferList) => unknown;
+
+/** Names that the language or the module system uses. */
+const RESERVED = ['', 'default', 'module.exports', 'constructor', 'then', 'toJSON'];
+
+/** A class is a function that cannot be called. */
+const isHandler = (given: unknown): given is Handler =>
+  typeof given === 'function' && !/^class\b/.test(Function.prototype.toString.call(given));
+
+const defaultOf = (given: unknown): unknown => (given as Exports | undefined)?.default;
+
+/** Whether a module has a default function, also as compiled TypeScript has it. */
+export const hasDefaultFunction = (module: unknown): boolean =>
+  isHandler(defaultOf(module)) || isHandler(defaultOf(defaultOf(module)));
+
+/**
+ * Returns the functions of a module, in the forms that piscina, tinypool and jest-worker take. Undefined if it has none.
+ *
+ * @param module - what `import()` has given
+ * @throws what the promise that is its default export rejects with
+ */
+export async function plainModule(module: unknown, transfer: Transfer): Promise<Foreign | undefined> {
+  // CommonJS has `module.exports` as its default. If it was compiled from a module, that has a default again.
+  const outer = await defaultOf(module);
+  const inner = await defaultOf(outer);
+  const moved = (result: unknown): unknown => {
+    const move = unwrapMove(result);
+    return move ? transfer(move.value, move.list) : result;
+  };
+  const callOf =
+    (handler: Handler, holder: unknown): ForeignCall =>
+    (args) => {
+      const result: unknown = Reflect.apply(handler, holder, args);
+      return isThenable(result) ? Promise.resolve(result).then(moved) : moved(result);
+    };
+  const named = new Map<string, ForeignCall>();
+  const hooks: Record<string, Handler> = {};
+  // An ES module's own names come last, so they count. Those of CommonJS are only copies, which need their `this`.
+  for (const holder of [inner, outer, module] as Exports[]) {
+    for (const name of namesIn(holder)) {
+      const value = holder[name];
+      if (holder === module && named.has(name) && value === (outer as Exports)[name]) continue;
+      if (isHandler(value)) {
+        named.set(name, callOf(value, holder));
+        if (name === 'setup' || name === 'teardown') hooks[name] = value.bind(holder);
+      } else if (value instanceof Promise) {
+        // It may never settle, so only its own tasks wait for it.
+        named.set(name, async (args, context) => callOf(handlerIn(name, await value), holder)(args, context));
+      }
+    }
+  }
+  const main = isHandler(inner) ? callOf(inner, outer) : isHandler(outer) ? callOf(outer, outer) : undefined;
+  return main || named.size > 0 ? { main, named, hooks } : undefined;
+}
+
+function handlerIn(name: string, value: unknown): Handler {
+  if (isHandler(value)) return value;
+  throw new TypeError(`the export "${name}" must be a function or a promise of one: got a promise of ${typeof value}`);
+}
+
+/** Its own names, and the methods of an instance of a class. Values such as arrays and maps have none. */
+function namesIn(holder: unknown): string[] {
+  const isObject = /^\[object (Object|Module)]$/.test(Object.prototype.toString.call(holder));
+  const names = isObject || typeof holder === 'function' ? Object.keys(holder as object) : [];
+  let from: object | null = isObject ? Object.getPrototypeOf(holder) : null;
+  for (; from && from !== Object.prototype; from = Object.getPrototypeOf(from)) {
+    const members = Object.entries(Object.getOwnPropertyDescriptors(from));
+    names.push(...members.filter(([, { value }]) => isHandler(value)).map(([name]) => name));
+  }
+  return names.filter((name) => !RESERVED.includes(name));
+}

@@ -1,0 +1,160 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { TaskContext } from '../../../src/base/contract/solver.js';
+import { type Foreign, foreignSolver } from '../../../src/base/interop/foreign-solver.js';
+import { callsExpose, callsExposeSolver, mustBeMain, textOf } from '../../../src/platform/node/loader/file-text.js';
+import { findKind, type KindSearch } from '../../../src/platform/node/loader/find-kind.js';
+import { plainModule } from '../../../src/platform/node/loader/plain-module.js';
+import { transfer, unwrapTransfer } from '../../../src/worker/transfer.js';
+
+const double = (n: number): number => n * 2;
+const functionsOf = (module: unknown) => plainModule(module, transfer);
+
+async function call(module: unknown, task: unknown, solver?: string, spread?: boolean): Promise<unknown> {
+  const { solve } = foreignSolver((await functionsOf(module)) as Foreign);
+  return solve(task, { frame: { solver }, worker: { spread } } as unknown as TaskContext);
+}
+
+class Scale {
+  readonly by = 2;
+  double(n: number): number {
+    return n * this.by;
+  }
+}
+
+describe('the exports of a module', () => {
+  const withThis = { by: 2, double: Scale.prototype.double };
+
+  it.each([
+    ['a default function', { default: double }, undefined],
+    ['a promise of one', { default: Promise.resolve(double) }, undefined],
+    ['compiled TypeScript', { default: { default: double } }, undefined],
+    ['a promise in compiled TypeScript', { default: { default: Promise.resolve(double) } }, undefined],
+    ['a named export', { double }, 'double'],
+    ['a promise under a name', { double: Promise.resolve(double) }, 'double'],
+    ['a method of module.exports', { default: withThis, double: withThis.double }, 'double'],
+    ['a property of the function', { default: Object.assign(() => 0, { double }) }, 'double'],
+    ['an instance', { default: new Scale() }, 'double'],
+  ])('may be %s', async (_, module, solver) => {
+    expect(await call(module, 4, solver)).toBe(8);
+  });
+
+  it('are no solvers if they are classes or values', async () => {
+    expect(await functionsOf({ Scale, default: new Map(), size: 3, 'module.exports': double })).toBeUndefined();
+    await expect(call({ size: Promise.resolve(3) }, 1, 'size')).rejects.toThrow('"size" must be a function');
+    await expect(call({ double }, 1, 'half')).rejects.toThrow('no solver "half"');
+  });
+
+  it('include the hooks of jest-worker', async () => {
+    const [setup, teardown] = [vi.fn(), vi.fn()];
+    const { hooks, offer } = foreignSolver((await functionsOf({ default: double, setup, teardown })) as Foreign);
+    hooks.setup?.('data');
+    hooks.teardown?.();
+    expect([setup.mock.calls, teardown.mock.calls, offer]).toEqual([[['data']], [[]], ['setup', 'teardown', '']]);
+  });
+
+  it('get several arguments with spread', async () => {
+    expect(await call({ default: Math.max }, [1, 3, 2], undefined, true)).toBe(3);
+    await expect(call({ default: Math.max }, 'ab', undefined, true)).rejects.toThrow('an array of arguments: got "ab"');
+  });
+
+  it.each(['Piscina', 'Tinypool'])('may return what %s.move does', async (pool) => {
+    const value = new ArrayBuffer(1);
+    const moved = { [Symbol.for(`${pool}.transferable`)]: value, [Symbol.for(`${pool}.valueOf`)]: value };
+    expect(unwrapTransfer(await call({ default: async () => moved }, 0))).toMatchObject({ value, list: [value] });
+  });
+});
+
+describe('the text of a file', () => {
+  it.each([
+    ['export default exposeSolver(solve)', true],
+    ['exposeSolvers<Mine>({ a })', true],
+    ['(0, worker_1.exposeBatchSolver)(solve)', true],
+    ["import { exposeSolver as run } from 'rearguard/worker'", true],
+    ['const a={connect:"exposeSolver",schedule:"exposeScheduler"}', true],
+    ["glob('./*'); exposeSolver(solve); /* */", true],
+    ['// needs no exposeSolver(…)', false],
+    ['/* exposeSolver(solve)\n */ log("exposeSolver(solve)")', false],
+    ["import { exposeSolver, transfer } from 'rearguard/worker'", false],
+  ])('%s calls exposeSolver: %s', (text, calls) => {
+    expect(callsExposeSolver(text)).toBe(calls);
+  });
+
+  it('tells expose of threads.js from a mere import', () => {
+    const texts = ["import { expose } from 'threads/worker'", "import 'threads'", "expose(require('worker_threads'))"];
+    expect(texts.map(callsExpose)).toEqual([true, false, false]);
+  });
+
+  it('must be main if it asks for that and is no plain module', () => {
+    const guard = 'if (require.main === module) start();';
+    const texts = [guard, `${guard} exports.a = a; require('threads').expose(a)`, `${guard} exports.a = a`, 'start()'];
+    expect(texts.map(mustBeMain)).toEqual([true, true, false, false]);
+  });
+
+  it('may be in a data URL', () => {
+    const urls = ['data:text/javascript,a%20b,c', `data:text/javascript;base64,${btoa('a b,c')}`];
+    expect(urls.map((url) => textOf(new URL(url)))).toEqual(['a b,c', 'a b,c']);
+  });
+});
+
+describe('the kind of a file', () => {
+  const begin = (): void => undefined;
+  const watched: Foreign = { named: new Map() };
+
+  /** Loads a module that has something pending. `waits` resolves when the search has no answer at once. */
+  function search(module: object, { offers = false, isAnnounced = false } = {}) {
+    const file = {
+      offer: (_: () => void) => {},
+      found: (_: Foreign) => {},
+      idle: () => {},
+      warn: vi.fn(),
+      patience: 0,
+    };
+    let waiting: (check: () => void) => void = () => undefined;
+    const waits = new Promise<() => void>((resolve) => {
+      waiting = resolve;
+    });
+    const parts: KindSearch = {
+      isAnnounced,
+      watchers: [(found) => Object.assign(file, { found })],
+      async load(offer) {
+        file.offer = offer;
+        if (offers) offer(begin);
+        return module;
+      },
+      functionsOf,
+      idle: (patience) => new Promise((idle) => Object.assign(file, { idle, patience })),
+      later: waiting,
+      warn: file.warn,
+    };
+    return { file, waits, kind: findKind(parts) };
+  }
+
+  it('is that of an imported worker file, unless it has a default function', async () => {
+    expect(await search({ double }, { offers: true }).kind).toBe(begin);
+    expect(await search({ default: double }, { offers: true }).kind).toHaveProperty('main', expect.any(Function));
+  });
+
+  it('is plain with named exports, unless a late call comes first', async () => {
+    const [plain, late] = [search({ double }), search({ double })];
+    await Promise.all([plain.waits, late.waits]);
+    plain.file.idle();
+    late.file.offer(begin);
+    expect([await plain.kind, await late.kind]).toEqual([expect.objectContaining({ named: expect.any(Map) }), begin]);
+  });
+
+  it('is waited for without a limit if its text announces expose', async () => {
+    const { file, waits, kind } = search({ default: double }, { isAnnounced: true });
+    await waits;
+    file.found(watched);
+    expect([await kind, file.patience]).toEqual([watched, Number.POSITIVE_INFINITY]);
+  });
+
+  it('gives a warning only while it is unknown', async () => {
+    const { file, waits } = search({});
+    const check = await waits;
+    check();
+    file.offer(begin);
+    check();
+    expect(file.warn).toHaveBeenCalledOnce();
+  });
+});
