@@ -145,7 +145,8 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
   for (let i = 0; i < values.length; i++) {
     const move = unwrapMove(values[i]);
     // Only a call moves. A window must be able to run again, and so must a stream, which may have a journal.
-    const transfer = event.transfer ?? (feed.maxUnsettled === 0 && !state.assigner ? move?.list : undefined);
+    const transfer =
+      move && feed.maxUnsettled === 0 && !state.assigner ? [...move.list, ...(event.transfer ?? [])] : event.transfer;
     const task = newTask(state, feed, feed.pulled, move ? move.value : values[i], marks?.[i], timeout, at, transfer);
     if (feed.adopt) Object.assign(task, feed.adopt(task));
     if (maxAttempts) Object.assign(task, { maxAttempts });

@@ -59,7 +59,9 @@ const idle = (ms: number): Promise<void> =>
       setImmediate(resolve);
     };
     process.removeAllListeners('beforeExit').on('beforeExit', end);
-    if (Number.isFinite(ms)) setTimeout(end, ms).unref();
+    const timer = Number.isFinite(ms) ? setTimeout(end, ms) : undefined;
+    // A thread of Deno ends without that event.
+    if (isMainThread || !process.versions.deno) timer?.unref();
   });
 
 function warn(): void {
