@@ -45,6 +45,8 @@ it.each([
 });
 
 it('a host says that its worker file does not call exposeSolver', async () => {
-  const { host } = hosted(server().url, { worker: new URL('../../fixtures/shared-cells.mjs', import.meta.url) });
+  const { host } = hosted(server().url, {
+    worker: new URL('../../fixtures/forgets-to-expose.worker.mjs', import.meta.url),
+  });
   await expect(host.closed).rejects.toThrow(/exposeSolver/);
 });
