@@ -13,7 +13,6 @@ export {
   type FunctionThread,
   type JsonSerializable,
   type ModuleThread,
-  registerSerializer,
   type Serializer,
   type SerializerImplementation,
   spawn,
@@ -25,3 +24,4 @@ export {
 } from 'threads';
 export { Pool, type PoolConstructor } from './addons/threads/pool.js';
 export { type PoolEvent, PoolEventType, type PoolOptions, type QueuedTask } from './addons/threads/pool-types.js';
+export { registerSerializer } from './addons/threads/register-serializer.js';

@@ -50,13 +50,14 @@ export class SolverRuntime {
       () => {
         if (this.isOver) return;
         this.phase = 'working';
-        const { offer, isForeign: ignoresAbort } = this.module;
+        const { offer, isForeign: ignoresAbort, isThreadsJs } = this.module;
         const memory = this.welcome.reportsMemory && this.env.memory();
         this.env.post({
           type: 'ready',
           ...(offer && { offer }),
           ...(memory && { memory }),
           ...(ignoresAbort && { ignoresAbort }),
+          ...(isThreadsJs && { isThreadsJs }),
         });
         this.hookPending = false;
         this.handleHeld();

@@ -11,6 +11,8 @@ import type { Spoilage } from './spoilage.js';
 export interface TaskWorker extends Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile' | 'checkClones' | 'remote'> {
   readonly spoilage: Spoilage;
   openProgress(lease: LeaseId): ProgressThrottle;
+  /** Takes the several results of a task before its solver has returned. That solver's promise must never settle. */
+  emit(task: RunningTask, results: object): void;
 }
 
 /** A running task: the context that its solver gets, and the state that the runner keeps. One is made for each task, so most members are computed or created on demand. */

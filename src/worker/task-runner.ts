@@ -62,6 +62,7 @@ export class TaskRunner {
         this.giveBackAll();
       }),
       openProgress: (lease) => new ProgressThrottle(env, (value) => this.outbox.progress(lease, value)),
+      emit: (task, results) => void this.succeed(task, results, false),
     };
     this.multiResults = new MultiResultTasks(env, {
       part: (lease, index, value) => {

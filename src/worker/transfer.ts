@@ -1,10 +1,8 @@
 import type { TransferList } from '../base/contract/transfer-list.js';
+import { TRANSFER, withTransfer } from '../base/interop/moved-value.js';
 import type { CloneRoot } from '../base/serialization/clone-error.js';
 import { pack, snapshot, toMove, unpack } from '../base/serialization/pack-values.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
-
-/** Marks a wrapper. It is the same symbol in each copy of this library, because a worker file may load another one than the pool. */
-const TRANSFER = Symbol.for('rearguard.transfer');
 
 interface WithTransfer {
   readonly value: unknown;
@@ -23,7 +21,7 @@ interface WithTransfer {
  * {@includeCode ../../docs/snippets/guides/invert.worker.ts}
  */
 export function transfer<T>(value: T, list: TransferList): T {
-  return { value, list, [TRANSFER]: true } satisfies WithTransfer as T;
+  return withTransfer(value, list) as T;
 }
 
 /** The wrapper made by `transfer`; undefined for any other value. */

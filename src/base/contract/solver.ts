@@ -117,6 +117,8 @@ export interface SolverModule<T, R> {
   readonly offer?: SolverOffer | undefined;
   /** @internal Its functions get no context, so they cannot see an abort. */
   readonly isForeign?: true | undefined;
+  /** @internal Its values need the serializers of threads.js on the main thread. */
+  readonly isThreadsJs?: true | undefined;
   /** Exists only as a type, never at run time. */
   readonly [types]?: (task: T) => R;
 }

@@ -10,6 +10,8 @@ export interface Foreign {
   readonly main?: ForeignCall | undefined;
   readonly named: ReadonlyMap<string, ForeignCall>;
   readonly hooks?: SolverHooks | undefined;
+  /** The file has called `expose` of threads.js. */
+  readonly isThreadsJs?: true;
 }
 
 /** What the runtime of a worker passes as the context. */
@@ -19,12 +21,13 @@ interface Running extends TaskContext {
 }
 
 /** Joins the functions of a foreign file to one solver. */
-export function foreignSolver({ main, named, hooks = {} }: Foreign): SolverModule<unknown, unknown> {
+export function foreignSolver({ main, named, hooks = {}, isThreadsJs }: Foreign): SolverModule<unknown, unknown> {
   const calls = new Map(named);
   if (main) calls.set('', main);
   return {
     hooks,
     isForeign: true,
+    isThreadsJs,
     offer: named.size > 0 ? [...calls.keys()] : undefined,
     solve(task, context) {
       const { frame, worker } = context as Running;

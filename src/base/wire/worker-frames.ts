@@ -121,7 +121,13 @@ export type WindowAnswer = unknown[] | Pick<OutcomesFrame, 'values' | 'failed'>;
 export type UpFrame =
   /** `setup` succeeded. The worker is idle and waits for tasks. */
   /** `memory`: what the fresh worker uses, if `reportsMemory` is set. `ignoresAbort`: its functions cannot see one. */
-  | { readonly type: 'ready'; readonly offer?: SolverOffer; readonly memory?: MemoryUse; readonly ignoresAbort?: true }
+  | {
+      readonly type: 'ready';
+      readonly offer?: SolverOffer;
+      readonly memory?: MemoryUse;
+      readonly ignoresAbort?: true;
+      readonly isThreadsJs?: true;
+    }
   /** Only of a worker that `ignoresAbort`: this task gives several results, so the worker can close it. */
   | { readonly type: 'emits'; readonly lease: LeaseId }
   /** `setup` or `onBroadcast` failed. */

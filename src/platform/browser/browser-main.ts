@@ -1,10 +1,12 @@
 import type { LeaseId } from '../../base/contract/task.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
+import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import { nextTurn } from '../next-turn.js';
 import type { closestName as nearestInNode } from '../node/closest-name.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
+import type { loadedSerializers as loadedSerializersInNode } from '../node/loader/threads-js-serializers.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
 import type { noticeWorkers as noticeWorkersInNode } from '../node/start/notice-workers.js';
@@ -155,8 +157,8 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     'message',
     ({ data }) => {
       const notice = noticeOf(data);
-      // Any notice answers the hail.
-      if (notice) clearTimeout(hailTimer);
+      // Any notice answers the hail. A worker of threads.js sends none.
+      if (notice || isExposeMessage(data)) clearTimeout(hailTimer);
       if (notice && notice.type !== 'control') handleNotice(notice);
       else events.message(data);
     },
@@ -220,6 +222,9 @@ export const lingeringThreads: typeof lingeringThreadsInNode | undefined = undef
 
 /** What workers print appears in the console of the browser. */
 export const openLogs: typeof openLogsInNode | undefined = undefined;
+
+/** A page cannot look up its modules. */
+export const loadedSerializers: typeof loadedSerializersInNode | undefined = undefined;
 
 /** Browsers have no processes. */
 export const carriers: typeof carriersInNode | undefined = undefined;

@@ -52,6 +52,7 @@ export { fileVersion } from './compiled-file.js';
 export { createSpinWait } from './create-spin-wait.js';
 export { warnOfLowerLimit } from './inspector/heap-limit.js';
 export { lingeringThreads } from './lingering-threads.js';
+export { loadedSerializers } from './loader/threads-js-serializers.js';
 export { openLogs } from './logs/worker-logs.js';
 export { warn, warnOnce } from './process-warnings.js';
 export { drainOn } from './signals/drain-on-signal.js';

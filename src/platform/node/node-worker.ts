@@ -21,6 +21,7 @@ import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { exposeControl, type ParentPort } from '../threads-js/expose-control.js';
 import { afterMessages } from './after-messages.js';
 import { currentLoader } from './loader/loader-mark.js';
+import { removeThreadsJsListeners } from './loader/threads-js-listeners.js';
 import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
 import { workerProcess } from './process/pipe-descriptors.js';
 import type { PoolPipe } from './process/pool-pipe.js';
@@ -90,6 +91,7 @@ let pipe: PoolPipe | undefined;
 
 /** Exposes the control module of this thread. From then on, the main thread learns of each uncaught error. */
 export function expose(control: Control): void {
+  removeThreadsJsListeners();
   if (isMainThread) return void exposeInProcess(control);
   const port = parentPort as MessagePort;
   const parent: ParentPort = {

@@ -9,6 +9,7 @@ import {
 } from 'node:worker_threads';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
+import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import type { LocalPort, RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { noticeOf } from '../thread-notices.js';
@@ -17,7 +18,7 @@ import { profileWorker } from './inspector/cpu-profile.js';
 import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
-import { loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
+import { isOwnFile, loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
 import { FILE } from './loader/loader-mark.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { postToWorker } from './post-to-worker.js';
@@ -50,7 +51,9 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
     const notice = noticeOf(data);
     if (notice?.type === 'died') reported = { error: decodeError(notice.error), isFatal: notice.isFatal ?? false };
     else if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file);
-    else events.message(data);
+    // A file of our own may import a worker of threads.js, whose call comes first.
+    else if (!(isExposeMessage(data) && source.kind === 'url' && isOwnFile(compiledFile(source.url))))
+      events.message(data);
   });
   worker.on('messageerror', (error) => events.error(error));
   worker.on('error', (error: NodeJS.ErrnoException | undefined) => {

@@ -1,4 +1,9 @@
 /** Runs workers and schedulers on the caller's thread. Browsers use `lazy-inline.ts` instead. */
 
+import { type OpenBridge, openBridge } from './threads-js-bridge.js';
+
 export { inlineLinks } from './inline-link.js';
 export { inlineScheduler } from './inline-scheduler.js';
+
+/** Resolves with what runs the worker runtime for a thread of threads.js. */
+export const loadBridge = async (): Promise<OpenBridge> => openBridge;

@@ -6,6 +6,7 @@ import type { Link, LinkEvents, OpenLink } from '../link.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
 import type { InlineLinkConfig } from './inline-link.js';
 import type { InlineSchedulerConfig } from './inline-scheduler.js';
+import type { OpenBridge } from './threads-js-bridge.js';
 
 const NOT_LOADED = 'could not be started (its runtime was not loaded)';
 
@@ -36,6 +37,9 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
     close: () => whenLoaded((thread) => thread.close()),
   };
 }
+
+/** Loads what runs the worker runtime for a thread of threads.js. */
+export const loadBridge = async (): Promise<OpenBridge> => (await import('./eager-inline.js')).loadBridge();
 
 class LazyLink implements Link {
   readonly id: number;

@@ -73,6 +73,9 @@ export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
   let hint = '';
   if (name === 'SyntaxError') hint = ', or a file that it imports: `node --check` shows the line';
   if (/^Unknown file extension "\.[cm]?ts"/.test(String(message))) hint = ': compile it, or use Node 22.18 or later';
+  if (message === 'expose() called in the master thread.')
+    hint =
+      ": in a process, it needs the packages threads and rearguard installed, not bundled. Leave out isolation: 'process'";
   return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
 }
 

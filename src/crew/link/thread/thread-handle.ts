@@ -7,6 +7,7 @@ import type {
   LocalPort,
   RawThread,
   ThreadEnding,
+  ThreadEvents,
   ThreadOptions,
   WorkerCarrier,
   WorkerSource,
@@ -29,6 +30,7 @@ import {
   type ThreadEnd,
   type ThreadFile,
 } from './thread-failure.js';
+import { watchThreadsJs } from './threads-js-thread.js';
 
 /**
  * Milliseconds that a thread has to exit after it has announced its end. If it takes longer, something keeps it busy.
@@ -104,14 +106,8 @@ export class ThreadHandle<Down, Up> {
     });
     const { carrier = THREADS, source, call } = config;
     const { local, remote } = carrier.openChannel(
-      (frame) => {
-        if (this.phase === 'gone' || this.thread?.hear?.(frame)) return;
-        if (!this.isDeaf) events.frame(frame as Up);
-      },
-      (cause) => {
-        this.isDeaf = true;
-        this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
-      },
+      (frame) => this.receive(frame),
+      (cause) => this.unreadable(cause),
     );
     this.port = local;
     this.file = { file: source.kind === 'url' ? shownFile(source.url) : undefined, call };
@@ -175,6 +171,12 @@ export class ThreadHandle<Down, Up> {
     this.requestExit();
   }
 
+  /** Called when a frame of the thread cannot be read. */
+  unreadable(cause: unknown): void {
+    this.isDeaf = true;
+    this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
+  }
+
   /** Asks the thread to exit, then ends it by force. Resolves when it is gone. Idempotent. */
   terminate(): Promise<void> {
     this.requestExit();
@@ -199,18 +201,32 @@ export class ThreadHandle<Down, Up> {
     return this.portSent ? 'has called' : 'loads';
   }
 
+  private receive(frame: unknown): void {
+    if (this.phase === 'gone' || this.thread?.hear?.(frame)) return;
+    if (!this.isDeaf) this.events.frame(frame as Up);
+  }
+
   private async start(carrier: WorkerCarrier, remote: object): Promise<void> {
-    const { source, thread, connect, ending } = this.config;
-    this.thread = carrier.startThread(source, thread, {
+    const { source, thread, connect, ending, call } = this.config;
+    const events: ThreadEvents = {
       message: (data) => this.call?.receive(data),
       error: (error) => this.recordFailure(this.portSent ? failureOf(error) : failureAtLoad(error, this.file)),
       exit: (...end) => {
         ending?.over();
         this.exited(...end);
       },
+    };
+    const threadsJs = watchThreadsJs(events, {
+      port: remote,
+      thread: () => this.thread as RawThread,
+      frame: (frame) => this.receive(frame),
+      fail: (failure) => this.fail(failure),
     });
+    this.thread = carrier.startThread(source, thread, threadsJs.events);
     this.call = spawnControl(this.thread);
-    const control = await this.call.control;
+    const control = await (call === 'exposeSolver'
+      ? Promise.race([this.call.control, threadsJs.control])
+      : this.call.control);
     if (this.phase !== 'starting') return;
     this.portSent = true;
     await connect(control, moved(remote));

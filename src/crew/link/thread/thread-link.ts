@@ -30,6 +30,7 @@ import type {
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import { lossOf, type ThreadEnd } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';
+import { ThreadsJsValues } from './threads-js-values.js';
 
 /** What all workers of a pool are told in the same words. */
 type Instructions = Omit<WorkerInit, 'workerId' | 'block' | 'shared' | 'clockOrigin'>;
@@ -65,11 +66,15 @@ class ThreadLink implements Link {
   private readonly events: LinkEvents;
   /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
   private lastRunning: readonly RunningLease[] | undefined;
+  private readonly spread: boolean | undefined;
+  /** Only for a worker of threads.js. */
+  private threadsJs: ThreadsJsValues | undefined;
 
   constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter) {
     const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
     this.id = id;
     this.events = events;
+    this.spread = config.spread;
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
     this.writer = writer;
@@ -106,7 +111,10 @@ class ThreadLink implements Link {
     if (frame.type === 'abort') this.markAborted(frame.leases);
     else if (frame.type === 'stop' && frame.abort) this.markAborted();
     const isRevocable = frame.type === 'tasks' && !transfer;
-    this.handle.post(packDown(frame, this.writer, transfer), isRevocable ? frame.copies : transfer);
+    this.handle.post(
+      packDown(this.threadsJs?.down(frame) ?? frame, this.writer, transfer),
+      isRevocable ? frame.copies : transfer,
+    );
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
   }
 
@@ -143,7 +151,7 @@ class ThreadLink implements Link {
   }
 
   private report(frames: readonly UpFrame[] = []): void {
-    for (const frame of frames) this.events.frame(frame);
+    for (const frame of this.threadsJs?.up(frames) ?? frames) this.events.frame(frame);
   }
 
   private receive(message: unknown): void {
@@ -155,6 +163,8 @@ class ThreadLink implements Link {
       return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });
     }
     if (frame.type === 'ready' && !this.handle.ready(frame.ignoresAbort)) return;
+    if (frame.type === 'ready' && frame.isThreadsJs)
+      this.threadsJs = new ThreadsJsValues(this.spread, (cause) => this.handle.unreadable(cause));
     if (frame.type === 'stopped') this.handle.leaving();
     this.events.frame(frame);
   }

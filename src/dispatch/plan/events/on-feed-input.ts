@@ -3,7 +3,7 @@ import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { FeedId, KeyAndPriority, Marks, Task } from '../../../base/contract/task.js';
 import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
-import { unwrapMove } from '../../../base/interop/moved-value.js';
+import { movedArguments, unwrapMove } from '../../../base/interop/moved-value.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
 import { NO_KEY } from '../../../base/task-marks.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
@@ -145,8 +145,8 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
   for (let i = 0; i < values.length; i++) {
     const move = unwrapMove(values[i]);
     // Only a call moves. A window must be able to run again, and so must a stream, which may have a journal.
-    const transfer =
-      move && feed.maxUnsettled === 0 && !state.assigner ? [...move.list, ...(event.transfer ?? [])] : event.transfer;
+    const wish = feed.maxUnsettled === 0 && !state.assigner && (move?.list ?? movedArguments(values[i]));
+    const transfer = wish ? [...wish, ...(event.transfer ?? [])] : event.transfer;
     const task = newTask(state, feed, feed.pulled, move ? move.value : values[i], marks?.[i], timeout, at, transfer);
     if (feed.adopt) Object.assign(task, feed.adopt(task));
     if (maxAttempts) Object.assign(task, { maxAttempts });

@@ -15,6 +15,9 @@ export function loaderFor(file: URL, { worker }: ThreadOptions): URL | undefined
   return loaderNear(import.meta.url) ?? loaderNear(file.href);
 }
 
+/** Whether the text of a file shows a call of `exposeSolver` or the like. */
+export const isOwnFile = (url: URL): boolean => attempt(() => callsExposeSolver(textOf(url))) === true;
+
 /** Written so that no bundler follows it. */
 const loaderNear = (module: string): URL | undefined =>
   attempt(() => {

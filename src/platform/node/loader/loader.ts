@@ -15,6 +15,8 @@ import { callsExpose, mustBeMain, textOf } from './file-text.js';
 import { findKind } from './find-kind.js';
 import { FILE, LOADER, type Loader } from './loader-mark.js';
 import { plainModule, type Transfer } from './plain-module.js';
+import { removeThreadsJsListeners } from './threads-js-listeners.js';
+import { type ParentPort, portInProcess, watchExpose } from './watch-expose.js';
 
 interface Runtime {
   exposeSolver(solve: Solve<unknown, unknown>): object;
@@ -71,9 +73,10 @@ function warn(): void {
 }
 
 async function start(): Promise<void> {
+  removeThreadsJsListeners();
   const kind = await findKind({
     isAnnounced: callsExpose(text),
-    watchers: [],
+    watchers: [watchExpose((parentPort as ParentPort | null) ?? portInProcess(url), () => process.exit(1))],
     load,
     functionsOf: async (module) => plainModule(module, (await loadRuntime()).transfer),
     idle,

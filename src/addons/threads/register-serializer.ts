@@ -1,0 +1,15 @@
+// @ts-expect-error: threads.js has types only for `require`. The declarations of the build are CommonJS, so they find them.
+import { registerSerializer as register, type SerializerImplementation } from 'threads';
+import { addSerializer } from '../../base/interop/threads-js-messages.js';
+
+/**
+ * Registers a serializer on the main thread, as `registerSerializer` of threads.js does: for `spawn`, and for all pools
+ * whose worker calls `expose`. In a page or a bundle, those pools know only the serializers that were registered here.
+ *
+ * @param serializer - `serialize` gets each argument, `deserialize` each result and each thrown value that is no `Error`.
+ * Values inside of these are not passed to it. The worker registers its half with `threads/worker`.
+ */
+export function registerSerializer(serializer: SerializerImplementation): void {
+  register(serializer);
+  addSerializer(serializer);
+}

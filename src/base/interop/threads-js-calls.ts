@@ -1,0 +1,94 @@
+import type { TaskContext } from '../contract/solver.js';
+import type { TransferList } from '../contract/transfer-list.js';
+import type { ObservableReceiver } from './foreign-observable.js';
+import type { Foreign, ForeignCall } from './foreign-solver.js';
+import { withTransfer } from './moved-value.js';
+import { errorOf, type ThreadsJsMessage } from './threads-js-messages.js';
+
+/** Time for which an Observable may go on after it was cancelled, in ms. threads.js cannot stop one that never yields. */
+const RUNAWAY_MS = 1_000;
+
+/** The way to a worker that has called `expose` of threads.js. */
+export interface ThreadsJsWorker {
+  /** Gives it a message. It may answer before this returns. */
+  post(message: object): void;
+  /** Ends it, because an Observable does not stop. */
+  end(): void;
+}
+
+/** The functions of such a worker. */
+export interface ThreadsJsCalls extends Foreign {
+  /** Takes a message of the worker, with its transfer list. Returns false if it is no answer to a call. */
+  hear(message: ThreadsJsMessage, moved: TransferList | undefined): boolean;
+}
+
+/** What the worker runtime passes as the context of a task. */
+interface Running extends TaskContext {
+  readonly worker: { emit(task: Running, results: object): void };
+}
+
+interface Call {
+  readonly task: Running;
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+  /** Set once the function has returned an Observable. */
+  observer?: ObservableReceiver;
+}
+
+/** Calls the functions that an `init` message of threads.js has announced, as its `spawn` would. Unlike that, it keeps falsy values. */
+export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsWorker): ThreadsJsCalls {
+  const calls = new Map<number, Call>();
+  let lastUid = 0;
+  /** The last call that has emitted although it was cancelled. */
+  let runaway = { uid: 0, since: 0 };
+
+  const callOf =
+    (method?: string): ForeignCall =>
+    (args, task) =>
+      new Promise((resolve, reject) => {
+        const uid = ++lastUid;
+        calls.set(uid, { task: task as Running, resolve, reject });
+        worker.post({ type: 'run', uid, method, args });
+      });
+
+  /** The results begin at once, not through the promise: the Observable may emit for a long time before `post` returns. */
+  const observe = (uid: number, call: Call): void => {
+    const cancel = (): void => {
+      calls.delete(uid);
+      // threads.js knows a subscription only once `subscribe` has returned.
+      queueMicrotask(() => worker.post({ type: 'cancel', uid }));
+    };
+    const subscribe = (observer: ObservableReceiver): (() => void) => {
+      call.observer = observer;
+      return cancel;
+    };
+    call.task.worker.emit(call.task, { [Symbol.toStringTag]: 'Observable', subscribe });
+    if (!call.observer) cancel();
+  };
+
+  const drop = (uid: number): void => {
+    if (runaway.uid !== uid) runaway = { uid, since: Date.now() };
+    else if (Date.now() - runaway.since > RUNAWAY_MS) worker.end();
+  };
+
+  return {
+    isThreadsJs: true,
+    main: exposed?.methods ? undefined : callOf(),
+    named: new Map(exposed?.methods?.map((method) => [method, callOf(method)])),
+    hear({ type, uid, resultType, payload, complete, error }, moved) {
+      if (typeof uid !== 'number' || (type !== 'running' && type !== 'result' && type !== 'error')) return false;
+      const call = calls.get(uid);
+      const value = moved?.length ? withTransfer(payload, moved) : payload;
+      if (!call) drop(uid);
+      else if (type === 'running') resultType === 'observable' && observe(uid, call);
+      else if (!call.observer) {
+        calls.delete(uid);
+        if (type === 'error') call.reject(errorOf(error));
+        else call.resolve(value);
+      } else if (type === 'error') call.observer.error(errorOf(error));
+      else if (complete) call.observer.complete();
+      else call.observer.next(value);
+      return true;
+    },
+  };
+}

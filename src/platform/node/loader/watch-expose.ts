@@ -1,0 +1,47 @@
+import { EventEmitter } from 'node:events';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import type { TransferList } from '../../../base/contract/transfer-list.js';
+import { type ThreadsJsCalls, threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
+import { isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
+import type { Watcher } from './find-kind.js';
+
+/** What threads.js uses of `parentPort`. */
+export interface ParentPort {
+  postMessage(message: unknown, transfer?: TransferList): void;
+  emit(event: 'message', message: unknown): unknown;
+}
+
+/**
+ * Watches for a call of `expose` of threads.js, and then takes the place of its main thread. Its messages never leave the
+ * worker, so nothing is copied twice. All other messages pass.
+ *
+ * @param end - see `ThreadsJsWorker.end`
+ */
+export const watchExpose =
+  (port: ParentPort, end: () => void): Watcher =>
+  (found) => {
+    const pass = port.postMessage.bind(port);
+    let calls: ThreadsJsCalls | undefined;
+    port.postMessage = (data, transfer) => {
+      const message = (data ?? {}) as ThreadsJsMessage;
+      if (!calls && isExposeMessage(message)) {
+        calls = threadsJsCalls(message, { post: (sent) => void port.emit('message', sent), end });
+        found(calls);
+      } else if (!calls?.hear(message, transfer)) pass(data, transfer);
+    };
+  };
+
+/** Returns a port for a worker process, which has none. Only the copy of threads.js that `file` imports gets to see it. */
+export function portInProcess(file: URL): ParentPort {
+  const parentPort = Object.assign(new EventEmitter(), { postMessage: () => undefined });
+  try {
+    const require = createRequire(file);
+    const dist = dirname(require.resolve('threads'));
+    require(join(dist, 'worker_threads.js')).default = () => ({ isMainThread: false, parentPort });
+    require(join(dist, 'master/implementation.node.js')).isWorkerRuntime = () => true;
+  } catch {
+    // It is not installed. If the file holds a copy, `expose` throws, and the pool says why.
+  }
+  return parentPort;
+}

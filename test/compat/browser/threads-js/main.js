@@ -1,0 +1,29 @@
+import { openPool } from 'rearguard';
+import { registerSerializer, Transfer } from 'rearguard/threads';
+import url from './calls.worker.js?worker&url';
+import { Money, serializer } from './money.mjs';
+
+registerSerializer(serializer);
+
+async function tryAll(worker) {
+  const pool = openPool(worker, { size: 1, spread: true });
+  const run = (solver, ...args) => pool.run(args, { solver });
+  const fault = (solver, options) => pool.run([], { solver, maxAttempts: 1, ...options }).catch(String);
+  const buffer = new ArrayBuffer(2 ** 18);
+  const values = [];
+  for await (const value of pool.solve([[[0, false, '', null]]], { solver: 'values' })) values.push(value);
+  const seen = {
+    values,
+    cents: (await run('double', new Money(21))).cents,
+    sizes: [(await run('size', Transfer(buffer))).buffer.byteLength, buffer.byteLength],
+    uncaught: await fault('uncaught'),
+    rejection: await fault('rejection'),
+    hang: await fault('hang', { timeout: 20 }),
+    sum: await run('add', 2, 3),
+  };
+  await pool.close();
+  return seen;
+}
+
+const factory = () => new Worker(new URL('./calls.worker.js', import.meta.url), { type: 'module' });
+globalThis.seen = Promise.all([new URL(url, location.href), factory].map(tryAll));
