@@ -42,7 +42,11 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
     let pool: Pool<unknown, unknown>;
     const run = (solver: string, ...args: unknown[]) => pool.run(args, { solver });
     const solve = (solver: string, ...args: unknown[]) => pool.solve([args], { solver });
-    const causeOf = (call: Promise<unknown>) => call.then(expect.unreachable, (error: TaskError) => error.cause);
+    const causeOf = (call: Promise<unknown>) =>
+      call.then(
+        () => expect.unreachable(),
+        (error: TaskError) => error.cause,
+      );
     beforeAll(() => {
       pool = open('module.worker.mjs', { spread: true, concurrency: 2 });
     });

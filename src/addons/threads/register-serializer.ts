@@ -1,6 +1,6 @@
 // @ts-expect-error: threads.js has types only for `require`. The declarations of the build are CommonJS, so they find them.
 import { registerSerializer as register, type SerializerImplementation } from 'threads';
-import { addSerializer } from '../../base/interop/threads-js-messages.js';
+import { addSerializer } from '../../base/interop/threads-js-serializers.js';
 
 /**
  * Registers a serializer on the main thread, as `registerSerializer` of threads.js does: for `spawn`, and for all pools

@@ -4,6 +4,7 @@ import type { RunningLease } from '../../../base/wire/shared-lease-state.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
+import type { threadsJsValues as eagerValues } from './eager-inline.js';
 import type { InlineLinkConfig } from './inline-link.js';
 import type { InlineSchedulerConfig } from './inline-scheduler.js';
 import type { OpenBridge } from './threads-js-bridge.js';
@@ -39,7 +40,16 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
 }
 
 /** Loads what runs the worker runtime for a thread of threads.js. */
-export const loadBridge = async (): Promise<OpenBridge> => (await import('./eager-inline.js')).loadBridge();
+export async function loadBridge(): Promise<OpenBridge> {
+  const runtime = await import('./eager-inline.js');
+  values = runtime.threadsJsValues;
+  return runtime.loadBridge();
+}
+
+let values: typeof eagerValues;
+
+/** In a page, no worker of threads.js is ready before `loadBridge` has ended. */
+export const threadsJsValues: typeof eagerValues = (spread, unreadable) => values(spread, unreadable);
 
 class LazyLink implements Link {
   readonly id: number;

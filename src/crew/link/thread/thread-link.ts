@@ -1,4 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
+import { threadsJsValues } from '#inline';
 import { clockOrigin, warnOfLowerLimit } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
@@ -27,10 +28,10 @@ import type {
   ThreadOptions,
   WorkerSource,
 } from '../../../platform/platform-types.js';
+import type { ThreadsJsValues } from '../inline/threads-js-values.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import { lossOf, type ThreadEnd } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';
-import { ThreadsJsValues } from './threads-js-values.js';
 
 /** What all workers of a pool are told in the same words. */
 type Instructions = Omit<WorkerInit, 'workerId' | 'block' | 'shared' | 'clockOrigin'>;
@@ -164,7 +165,7 @@ class ThreadLink implements Link {
     }
     if (frame.type === 'ready' && !this.handle.ready(frame.ignoresAbort)) return;
     if (frame.type === 'ready' && frame.isThreadsJs)
-      this.threadsJs = new ThreadsJsValues(this.spread, (cause) => this.handle.unreadable(cause));
+      this.threadsJs = threadsJsValues(this.spread, (cause) => this.handle.unreadable(cause));
     if (frame.type === 'stopped') this.handle.leaving();
     this.events.frame(frame);
   }

@@ -15,6 +15,9 @@ export interface WatchedThread {
   fail(failure: Failure): void;
 }
 
+/** A file of our own may import a worker of threads.js. Its call of `exposeSolver` counts if it follows within so many ms. */
+const PATIENCE_MS = 50;
+
 const BOTH = 'calls both expose of threads.js and exposeSolver: remove one of the calls';
 const RUNAWAY = 'was ended by force: an Observable went on after it was cancelled';
 
@@ -30,6 +33,7 @@ export function watchThreadsJs(
 ): { readonly events: ThreadEvents; readonly control: Promise<RemoteControl> } {
   let bridge: Bridge | undefined;
   let isOwn = false;
+  let timer: ReturnType<typeof setTimeout> | undefined;
   let exposed: (message: ThreadsJsMessage) => void;
   const control = new Promise<ThreadsJsMessage>((resolve) => {
     exposed = resolve;
@@ -46,6 +50,7 @@ export function watchThreadsJs(
     const sent = (data ?? {}) as ThreadsJsMessage;
     if (noticeOf(data)) {
       isOwn = true;
+      clearTimeout(timer);
       if (bridge) return handle.fail({ what: BOTH, cause: undefined });
       events.message(data);
     } else if (sent.type === 'uncaughtError' && 'error' in sent) {
@@ -54,9 +59,12 @@ export function watchThreadsJs(
       events.error(error);
       handle.fail(failureOf(error));
     } else if (bridge) bridge.hear(sent);
-    else if (!isOwn && isExposeMessage(data)) exposed(sent);
+    else if (!isOwn && isExposeMessage(data)) timer ??= setTimeout(exposed, PATIENCE_MS, sent);
   };
-  const exit: ThreadEvents['exit'] = (code, ...rest) =>
-    bridge ? bridge.close((running) => events.exit(code, running)) : events.exit(code, ...rest);
+  const exit: ThreadEvents['exit'] = (code, ...rest) => {
+    clearTimeout(timer);
+    if (bridge) bridge.close((running) => events.exit(code, running));
+    else events.exit(code, ...rest);
+  };
   return { events: { ...events, message, exit }, control };
 }

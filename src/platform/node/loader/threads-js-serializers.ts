@@ -1,5 +1,5 @@
 import process from 'node:process';
-import type { Serializers } from '../../../base/interop/threads-js-messages.js';
+import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
 
 /**
  * Returns what `registerSerializer` of threads.js has registered on this thread. Undefined if the program has not loaded

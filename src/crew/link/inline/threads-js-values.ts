@@ -1,5 +1,5 @@
 import { loadedSerializers } from '#platform';
-import { registeredSerializers, type Serializers } from '../../../base/interop/threads-js-messages.js';
+import { registeredSerializers, type Serializers } from '../../../base/interop/threads-js-serializers.js';
 import { encodeError } from '../../../base/wire/encode-error.js';
 import type { DownFrame, EncodedError, UpFrame } from '../../../base/wire/worker-frames.js';
 
