@@ -1,10 +1,12 @@
 import type { LeaseId } from '../../base/contract/task.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
+import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import { nextTurn } from '../next-turn.js';
 import type { closestName as nearestInNode } from '../node/closest-name.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
+import type { loadedSerializers as loadedSerializersInNode } from '../node/loader/threads-js-serializers.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
 import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
@@ -146,6 +148,7 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
       if (!isEnding) navigator.locks?.request(notice.lock, { signal: lockRequest.signal }, gone).catch(() => undefined);
       return;
     }
+    if (notice.type === 'no-solver') return;
     // The worker has sent this after everything else.
     if (notice.type === 'died') events.error(decodeError(notice.error));
     over(notice.running);
@@ -154,8 +157,8 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     'message',
     ({ data }) => {
       const notice = noticeOf(data);
-      // Any notice answers the hail.
-      if (notice) clearTimeout(hailTimer);
+      // Any notice answers the hail. A worker of threads.js sends none.
+      if (notice || isExposeMessage(data)) clearTimeout(hailTimer);
       if (notice && notice.type !== 'control') handleNotice(notice);
       else events.message(data);
     },
@@ -219,6 +222,9 @@ export const lingeringThreads: typeof lingeringThreadsInNode | undefined = undef
 
 /** What workers print appears in the console of the browser. */
 export const openLogs: typeof openLogsInNode | undefined = undefined;
+
+/** A page cannot look up its modules. */
+export const loadedSerializers: typeof loadedSerializersInNode | undefined = undefined;
 
 /** Browsers have no processes. */
 export const carriers: typeof carriersInNode | undefined = undefined;

@@ -7,6 +7,7 @@ import type {
   LocalPort,
   RawThread,
   ThreadEnding,
+  ThreadEvents,
   ThreadOptions,
   WorkerCarrier,
   WorkerSource,
@@ -29,6 +30,7 @@ import {
   type ThreadEnd,
   type ThreadFile,
 } from './thread-failure.js';
+import { watchThreadsJs } from './threads-js-thread.js';
 
 /**
  * Milliseconds that a thread has to exit after it has announced its end. If it takes longer, something keeps it busy.
@@ -36,6 +38,8 @@ import {
 const LEAVE_MS = 500;
 /** Milliseconds that a thread has to exit after it was asked to. Then it is terminated. */
 const EXIT_REQUEST_MS = 250;
+/** The same if that is how its tasks are aborted. It still gets the time to leave a native call alone. */
+const HASTY_EXIT_MS = 100;
 /** Maximum number of times that a thread gets its `startTimeout` while files cannot be loaded. */
 const MAX_START_PERIODS = 10;
 /** The thread pool is busy if a trivial request takes longer than this. */
@@ -77,6 +81,7 @@ export class ThreadHandle<Down, Up> {
   private atStart = true;
   private terminated = false;
   private exitRequested = false;
+  private exitMs = EXIT_REQUEST_MS;
   /** A frame could not be read. Later frames are ignored, or a part could be taken for the whole. */
   private isDeaf = false;
   /** The thread has its port and receives frames as soon as its event loop is free. */
@@ -101,14 +106,8 @@ export class ThreadHandle<Down, Up> {
     });
     const { carrier = THREADS, source, call } = config;
     const { local, remote } = carrier.openChannel(
-      (frame) => {
-        if (this.phase === 'gone' || this.thread?.hear?.(frame)) return;
-        if (!this.isDeaf) events.frame(frame as Up);
-      },
-      (cause) => {
-        this.isDeaf = true;
-        this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
-      },
+      (frame) => this.receive(frame),
+      (cause) => this.unreadable(cause),
     );
     this.port = local;
     this.file = { file: source.kind === 'url' ? shownFile(source.url) : undefined, call };
@@ -140,7 +139,8 @@ export class ThreadHandle<Down, Up> {
    * Called when the thread reports that it is ready, which ends its start timeout. Returns false if the thread has
    * failed before.
    */
-  ready(): boolean {
+  ready(ignoresAbort?: boolean): boolean {
+    if (ignoresAbort) this.exitMs = HASTY_EXIT_MS;
     if (this.failure) return false;
     if (this.phase !== 'starting') return true;
     this.phase = 'ready';
@@ -171,6 +171,12 @@ export class ThreadHandle<Down, Up> {
     this.requestExit();
   }
 
+  /** Called when a frame of the thread cannot be read. */
+  unreadable(cause: unknown): void {
+    this.isDeaf = true;
+    this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
+  }
+
   /** Asks the thread to exit, then ends it by force. Resolves when it is gone. Idempotent. */
   terminate(): Promise<void> {
     this.requestExit();
@@ -195,18 +201,32 @@ export class ThreadHandle<Down, Up> {
     return this.portSent ? 'has called' : 'loads';
   }
 
+  private receive(frame: unknown): void {
+    if (this.phase === 'gone' || this.thread?.hear?.(frame)) return;
+    if (!this.isDeaf) this.events.frame(frame as Up);
+  }
+
   private async start(carrier: WorkerCarrier, remote: object): Promise<void> {
-    const { source, thread, connect, ending } = this.config;
-    this.thread = carrier.startThread(source, thread, {
+    const { source, thread, connect, ending, call } = this.config;
+    const events: ThreadEvents = {
       message: (data) => this.call?.receive(data),
       error: (error) => this.recordFailure(this.portSent ? failureOf(error) : failureAtLoad(error, this.file)),
       exit: (...end) => {
         ending?.over();
         this.exited(...end);
       },
+    };
+    const threadsJs = watchThreadsJs(events, {
+      port: remote,
+      thread: () => this.thread as RawThread,
+      frame: (frame) => this.receive(frame),
+      fail: (failure) => this.fail(failure),
     });
+    this.thread = carrier.startThread(source, thread, threadsJs.events);
     this.call = spawnControl(this.thread);
-    const control = await this.call.control;
+    const control = await (call === 'exposeSolver'
+      ? Promise.race([this.call.control, threadsJs.control])
+      : this.call.control);
     if (this.phase !== 'starting') return;
     this.portSent = true;
     await connect(control, moved(remote));
@@ -247,7 +267,7 @@ export class ThreadHandle<Down, Up> {
     this.exitRequested = true;
     if (!this.connected && this.phase === 'starting') return this.endThread();
     this.port.post({ type: 'exit' });
-    this.setTimer(EXIT_REQUEST_MS, () => this.endThread());
+    this.setTimer(this.exitMs, () => this.endThread());
   }
 
   private endThread(): void {

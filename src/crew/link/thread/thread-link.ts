@@ -1,4 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
+import { threadsJsValues } from '#inline';
 import { clockOrigin, warnOfLowerLimit } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
@@ -27,6 +28,7 @@ import type {
   ThreadOptions,
   WorkerSource,
 } from '../../../platform/platform-types.js';
+import type { ThreadsJsValues } from '../inline/threads-js-values.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import { lossOf, type ThreadEnd } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';
@@ -65,11 +67,15 @@ class ThreadLink implements Link {
   private readonly events: LinkEvents;
   /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
   private lastRunning: readonly RunningLease[] | undefined;
+  private readonly spread: boolean | undefined;
+  /** Only for a worker of threads.js. */
+  private threadsJs: ThreadsJsValues | undefined;
 
   constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter) {
     const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
     this.id = id;
     this.events = events;
+    this.spread = config.spread;
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
     this.writer = writer;
@@ -106,7 +112,10 @@ class ThreadLink implements Link {
     if (frame.type === 'abort') this.markAborted(frame.leases);
     else if (frame.type === 'stop' && frame.abort) this.markAborted();
     const isRevocable = frame.type === 'tasks' && !transfer;
-    this.handle.post(packDown(frame, this.writer, transfer), isRevocable ? frame.copies : transfer);
+    this.handle.post(
+      packDown(this.threadsJs?.down(frame) ?? frame, this.writer, transfer),
+      isRevocable ? frame.copies : transfer,
+    );
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
   }
 
@@ -143,7 +152,7 @@ class ThreadLink implements Link {
   }
 
   private report(frames: readonly UpFrame[] = []): void {
-    for (const frame of frames) this.events.frame(frame);
+    for (const frame of this.threadsJs?.up(frames) ?? frames) this.events.frame(frame);
   }
 
   private receive(message: unknown): void {
@@ -154,7 +163,9 @@ class ThreadLink implements Link {
       const hook = this.handle.isStarting ? 'setup' : 'onBroadcast';
       return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });
     }
-    if (frame.type === 'ready' && !this.handle.ready()) return;
+    if (frame.type === 'ready' && !this.handle.ready(frame.ignoresAbort)) return;
+    if (frame.type === 'ready' && frame.isThreadsJs)
+      this.threadsJs = threadsJsValues(this.spread, (cause) => this.handle.unreadable(cause));
     if (frame.type === 'stopped') this.handle.leaving();
     this.events.frame(frame);
   }
