@@ -174,7 +174,9 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
     expect(await node(...options, `globals-${how}-${options.length}.mjs`, how, ...Object.keys(NAMES))).toBe('[]');
     // Only the checkout has the optional packages. unplugin is an ES module, which not every process can require.
     const withPeers = all.filter((name) => options.length === 0 || name !== 'rearguard/plugin');
-    expect(await node(...options, program, how, ...withPeers)).toBe('[]');
+    // threads.js itself defines `self`.
+    const threadsFirst = ['--require', join(ROOT, 'node_modules/threads')];
+    expect(await node(...options, ...threadsFirst, program, how, ...withPeers)).toBe('[]');
   });
 
   test('a stack has the names of functions, and leads to short lines', async () => {
