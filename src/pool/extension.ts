@@ -1,9 +1,10 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
 export { checkHooks, checkWorker } from '../crew/check-worker.js';
-export type { Crew, CrewEvents, Outage } from '../crew/crew.js';
+export { Crew, type CrewConfig, type CrewEvents, type Outage } from '../crew/crew.js';
 export { inlineLinks } from '../crew/link/inline/inline-link.js';
 export { soon } from '../crew/link/inline/simulated-channel.js';
-export type { Loss, OpenLink } from '../crew/link/link.js';
+export type { Link, LinkEvents, Loss, OpenLink } from '../crew/link/link.js';
+export { type Failure, failureOf, lossOf, startFailure } from '../crew/link/thread/thread-failure.js';
 export { windowLinks } from '../crew/link/window-link.js';
 export { describeLoss, forcedLoss } from '../crew/restart-policy.js';
 export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';

@@ -4,8 +4,10 @@ import type { RunningLease } from '../../../base/wire/shared-lease-state.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
+import type { threadsJsValues as eagerValues } from './eager-inline.js';
 import type { InlineLinkConfig } from './inline-link.js';
 import type { InlineSchedulerConfig } from './inline-scheduler.js';
+import type { OpenBridge } from './threads-js-bridge.js';
 
 const NOT_LOADED = 'could not be started (its runtime was not loaded)';
 
@@ -36,6 +38,18 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
     close: () => whenLoaded((thread) => thread.close()),
   };
 }
+
+/** Loads what runs the worker runtime for a thread of threads.js. */
+export async function loadBridge(): Promise<OpenBridge> {
+  const runtime = await import('./eager-inline.js');
+  values = runtime.threadsJsValues;
+  return runtime.loadBridge();
+}
+
+let values: typeof eagerValues;
+
+/** In a page, no worker of threads.js is ready before `loadBridge` has ended. */
+export const threadsJsValues: typeof eagerValues = (spread, unreadable) => values(spread, unreadable);
 
 class LazyLink implements Link {
   readonly id: number;
