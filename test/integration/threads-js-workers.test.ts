@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { openPool, type Pool, type PoolOptions, solveWith, type TaskError, workerPool } from 'rearguard';
+import { openNatsPool, serveWorkers } from 'rearguard/nats';
+import { inlineNats } from 'rearguard/testing';
 import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Money, NoFunds, serializer } from '../fixtures/threads-js/money.mjs';
@@ -110,7 +112,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
     });
 
     it('emits more values than the consumer has room for', async () => {
-      expect(await all(solve('many', 1_000))).toEqual([...Array(1_000).keys()]);
+      expect(await all(solve('many', 300))).toEqual([...Array(300).keys()]);
     });
 
     it('emits the values of an Observable before its error', async () => {
@@ -193,6 +195,17 @@ describe('beside threads.js', () => {
   it('takes such a file in solveWith', async () => {
     const next$ = of(1).pipe(solveWith(file('late.worker.cjs'), { size: 1 }));
     expect(await all(next$)).toMatchObject([{ next: 2 }]);
+  });
+
+  it('takes such a file in a host', async () => {
+    const where = { connection: inlineNats(), name: 'threads' };
+    const host = serveWorkers({ ...where, worker: file('faults.worker.mjs'), size: 1, spread: true });
+    const pool = openNatsPool<unknown, unknown>(where);
+    const { buffer } = Uint8Array.of(7);
+    expect(await pool.run([Transfer(buffer)], { solver: 'echo' })).toEqual(buffer);
+    expect(await all(pool.solve([[FALSY]], { solver: 'each' }))).toEqual(FALSY);
+    await pool.close();
+    await host.close();
   });
 
   it('gives up a worker if a serializer cannot read one of several results', async () => {

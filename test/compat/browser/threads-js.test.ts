@@ -7,10 +7,10 @@ import { startBrowser } from './support/browsers.js';
 const PAGE = '<!doctype html><link rel="icon" href="data:,"><script type="module" src="./main.js"></script>';
 
 test('a worker of threads.js runs in a page, by its URL and by a factory', async () => {
-  const home = join(ROOT, 'build/browser/threads-js');
+  // As deep as its source, so that it finds the fixtures.
+  const home = join(ROOT, 'build/browser/threads-js/page');
   rmSync(home, { recursive: true, force: true });
   cpSync(join(ROOT, 'test/compat/browser/threads-js'), home, { recursive: true });
-  cpSync(join(ROOT, 'test/fixtures/threads-js/money.mjs'), join(home, 'money.mjs'));
   writeFileSync(join(home, 'index.html'), PAGE);
   await buildApp(home);
   const served = await servePreview(home, { isolated: false });

@@ -1,7 +1,7 @@
 import { openPool } from 'rearguard';
 import { registerSerializer, Transfer } from 'rearguard/threads';
+import { Money, serializer } from '../../../../test/fixtures/threads-js/money.mjs';
 import url from './calls.worker.js?worker&url';
-import { Money, serializer } from './money.mjs';
 
 registerSerializer(serializer);
 
