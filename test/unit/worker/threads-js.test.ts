@@ -13,7 +13,6 @@ function exposed() {
   const passed: unknown[] = [];
   const port = Object.assign(new EventEmitter(), { postMessage: (message: unknown) => void passed.push(message) });
   const received: unknown[] = [];
-  port.on('message', (message) => received.push(message));
   const end = vi.fn();
   let found: Foreign | undefined;
   watchExpose(
@@ -22,6 +21,8 @@ function exposed() {
   )((foreign) => {
     found = foreign;
   });
+  port.on('message', () => expect.unreachable('a listener of the file got a call'));
+  port.on('message', (message) => received.push(message));
   port.postMessage({ type: 'init', exposed: { type: 'function' } });
   // Nobody subscribes, as for a call of `run`.
   const call = () => found?.main?.([7], { worker: { emit: () => undefined } } as never);

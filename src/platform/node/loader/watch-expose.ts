@@ -1,4 +1,3 @@
-import { EventEmitter } from 'node:events';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
@@ -6,10 +5,12 @@ import { type ThreadsJsCalls, threadsJsCalls } from '../../../base/interop/threa
 import { isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
 import type { Watcher } from './find-kind.js';
 
+type Listener = (message: unknown) => void;
+
 /** What threads.js uses of `parentPort`. */
 export interface ParentPort {
   postMessage(message: unknown, transfer?: TransferList): void;
-  emit(event: 'message', message: unknown): unknown;
+  on(event: string, listener: Listener): unknown;
 }
 
 /**
@@ -22,11 +23,21 @@ export const watchExpose =
   (port: ParentPort, end: () => void): Watcher =>
   (found) => {
     const pass = port.postMessage.bind(port);
+    const on = port.on.bind(port);
     let calls: ThreadsJsCalls | undefined;
+    // `expose` adds a listener right before it posts `init`, and one right after. Only in Node would `emit` reach them.
+    const listeners: Listener[] = [];
+    port.on = (event, listener) => {
+      if (event === 'message' && listeners.length < 2) listeners[calls ? 1 : 0] = listener;
+      return on(event, listener);
+    };
+    const post = (message: object): void => {
+      for (const listener of listeners) listener(message);
+    };
     port.postMessage = (data, transfer) => {
       const message = (data ?? {}) as ThreadsJsMessage;
       if (!calls && isExposeMessage(message)) {
-        calls = threadsJsCalls(message, { post: (sent) => void port.emit('message', sent), end });
+        calls = threadsJsCalls(message, { post, end });
         found(calls);
       } else if (!calls?.hear(message, transfer)) pass(data, transfer);
     };
@@ -34,7 +45,7 @@ export const watchExpose =
 
 /** Returns a port for a worker process, which has none. Only the copy of threads.js that `file` imports gets to see it. */
 export function portInProcess(file: URL): ParentPort {
-  const parentPort = Object.assign(new EventEmitter(), { postMessage: () => undefined });
+  const parentPort = { postMessage: () => undefined, on: () => undefined };
   try {
     const require = createRequire(file);
     const dist = dirname(require.resolve('threads'));
