@@ -34,6 +34,8 @@ for (const entry of ['index', 'worker', 'testing', 'terminal', 'report', 'otel',
       },
       apiReport: {
         enabled: true,
+        // Types without an exported name are part of the API too.
+        includeForgottenExports: entry !== 'nats',
         reportFileName: `${entry}.api.md`,
         reportFolder: resolve(REPORTS),
         reportTempFolder: resolve(TEMP),
@@ -47,8 +49,7 @@ for (const entry of ['index', 'worker', 'testing', 'terminal', 'report', 'otel',
           'ae-missing-release-tag': { logLevel: 'none' },
           'ae-undocumented': { logLevel: 'none' },
           'ae-unresolved-link': { logLevel: 'none' },
-          // rearguard/nats refers to exports of the main entry point.
-          'ae-forgotten-export': { logLevel: entry === 'nats' ? 'none' : 'error' },
+          'ae-forgotten-export': { logLevel: 'none' },
         },
         tsdocMessageReporting: { default: { logLevel: 'none' } },
       },

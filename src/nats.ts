@@ -18,6 +18,7 @@ export {
 } from './addons/nats/nats-errors.js';
 export { natsPool } from './addons/nats/nats-pool.js';
 export { openNatsPool } from './addons/nats/open-nats-pool.js';
+export type { Hosts, HostsOf } from './addons/nats/options/hosts-of.js';
 export type {
   ControllerOptions,
   NatsConnect,

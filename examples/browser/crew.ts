@@ -1,4 +1,4 @@
-import { type Outcome, openPool, type Pool } from 'rearguard';
+import { type Outcome, openPool, type Pool, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 import {
   distance,
@@ -29,12 +29,12 @@ export class Crew {
   private readonly threads: Worker[] = [];
 
   constructor() {
-    const worker = (): Worker => {
+    const worker: WorkerOf<typeof import('./tile.worker.ts')> = (): Worker => {
       const thread = new Worker(new URL('./tile.worker.ts', import.meta.url), { type: 'module', name: 'tiles' });
       this.threads.push(thread);
       return thread;
     };
-    this.pool = openPool<Tile, Painted>(worker, { size: this.size, queueCapacity: QUEUE_CAPACITY, batch: 1 });
+    this.pool = openPool(worker, { size: this.size, queueCapacity: QUEUE_CAPACITY, batch: 1 });
   }
 
   /** All tiles of a view, at every level of detail. Unsubscribing cancels those that are not done. */

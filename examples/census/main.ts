@@ -1,7 +1,7 @@
 // Lists duplicate files in a folder, and the file types that use the most space.
 //   npm start -- [PATH] [--workers N] [--top K] [--resume]
 import pc from 'picocolors';
-import { openPool, pullFrom, solveWith } from 'rearguard';
+import { openPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
 import { filter, lastValueFrom, mergeMap, tap } from 'rxjs';
 import { onInterrupt } from './interrupt.js';
@@ -15,6 +15,9 @@ import { newNotes, walk } from './walk.js';
 
 const STREAM_ABOVE_BYTES = 2 ** 20;
 
+const gzipWorker: WorkerOf<typeof import('./gzip.worker.js')> = new URL('./gzip.worker.js', import.meta.url);
+const hashWorker: WorkerOf<typeof import('./hash.worker.js')> = new URL('./hash.worker.js', import.meta.url);
+
 async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Census> {
   const beganAt = performance.now();
   const journals = await openJournals(root, resume);
@@ -24,12 +27,12 @@ async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Cen
   const { signal, release } = onInterrupt(() => progress.end());
   const id = (path: string): string => path;
 
-  const compressors = openPool<typeof import('./gzip.worker.js')>(new URL('./gzip.worker.js', import.meta.url), {
+  const compressors = openPool(gzipWorker, {
     size: workers,
     queueCapacity: 256,
     setupData: STREAM_ABOVE_BYTES,
   });
-  const hashers = openPool<typeof import('./hash.worker.js')>(new URL('./hash.worker.js', import.meta.url), {
+  const hashers = openPool(hashWorker, {
     size: workers,
     queueCapacity: 256,
   });

@@ -2,7 +2,7 @@
 //   node build/examples/crawl/main.js [FOLDER] [START]     default: build/site, made by `npm run docs`
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { claim, claims } from './claims.js';
 import type { Page, Site } from './page.worker.js';
 
@@ -22,9 +22,11 @@ claim(site.claims, start, NO_TASK);
 const pages = new Map<string, Page>();
 const startedAt = performance.now();
 
-workerPool<string, Page>({
+const worker: WorkerOf<typeof import('./page.worker.js')> = new URL('./page.worker.js', import.meta.url);
+
+workerPool({
   scheduler: [start],
-  worker: new URL('./page.worker.js', import.meta.url),
+  worker,
   setupData: site,
 }).subscribe({
   next: (page) => pages.set(page.page, page),

@@ -1,4 +1,4 @@
-import { natsPool } from 'rearguard/nats';
+import { type HostsOf, natsPool } from 'rearguard/nats';
 import { lastValueFrom, reduce } from 'rxjs';
 
 const MAX = 100_000;
@@ -8,9 +8,10 @@ function* numbers(from: number): Generator<number> {
   for (let n = from + 1; n <= MAX; n++) yield n;
 }
 
-const counts$ = natsPool<typeof import('./divisors.worker.js')>({
+const name: HostsOf<typeof import('./divisors.worker.js')> = 'divisors';
+const counts$ = natsPool({
   connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222',
-  name: 'divisors',
+  name,
   scheduler: numbers,
 });
 

@@ -1,8 +1,8 @@
 // Takes a census of a folder on many machines, with a controller, a NATS server and host processes. `--kill` kills one host during the run.
 //   node build/examples/many-machines/main.js [PATH] [--hosts N] [--workers N] [--kill]
 import pc from 'picocolors';
-import { openPool, solveWith } from 'rearguard';
-import { natsPool } from 'rearguard/nats';
+import { openPool, solveWith, type WorkerOf } from 'rearguard';
+import { type HostsOf, natsPool } from 'rearguard/nats';
 import { showProgress } from 'rearguard/terminal';
 import { filter, lastValueFrom, mergeMap, tap } from 'rxjs';
 import { onInterrupt } from '../census/interrupt.js';
@@ -23,6 +23,12 @@ async function* filesFrom(from: number, root: string, notes: WalkNotes): AsyncGe
   for await (const path of walk(root, notes)) if (notes.files > from) yield path;
 }
 
+const name: HostsOf<typeof import('../census/gzip.worker.js')> = 'census';
+const hashWorker: WorkerOf<typeof import('../census/hash.worker.js')> = new URL(
+  '../census/hash.worker.js',
+  import.meta.url,
+);
+
 async function takeCensus({ root, hosts: count, workers, kill }: ManyMachinesOptions, server: Server): Promise<Census> {
   const beganAt = performance.now();
   const notes = newNotes();
@@ -31,9 +37,9 @@ async function takeCensus({ root, hosts: count, workers, kill }: ManyMachinesOpt
   const interrupt = onInterrupt(() => progress.end());
   const hosts = new Hosts(count, server.url, workers);
 
-  const pool$ = natsPool<typeof import('../census/gzip.worker.js')>({
+  const pool$ = natsPool({
     connection: server.url,
-    name: 'census',
+    name,
     scheduler: (from) => filesFrom(from, root, notes),
     queueCapacity: 1024,
     ackWait: 3_000,
@@ -41,10 +47,7 @@ async function takeCensus({ root, hosts: count, workers, kill }: ManyMachinesOpt
     signal: interrupt.signal,
   });
   // The hosts do the heavy step. To hash the files of the same size is little work, so it stays on this machine.
-  const hashers = openPool<typeof import('../census/hash.worker.js')>(
-    new URL('../census/hash.worker.js', import.meta.url),
-    { size: workers },
-  );
+  const hashers = openPool(hashWorker, { size: workers });
   const census$ = pool$.pipe(
     tap((file) => {
       tally.add(file);

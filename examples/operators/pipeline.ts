@@ -1,15 +1,15 @@
 // Runs the heavy step of an RxJS pipeline in workers: finds the prime numbers after one trillion.
 //   node build/examples/operators/pipeline.js
-import { solveWith } from 'rearguard';
+import { solveWith, type WorkerOf } from 'rearguard';
 import { filter, lastValueFrom, map, range, toArray } from 'rxjs';
-import type { Factors } from './factor.worker.js';
 
 const TRILLION = 10n ** 12n;
 
+const worker: WorkerOf<typeof import('./factor.worker.js')> = new URL('./factor.worker.js', import.meta.url);
 const primes = await lastValueFrom(
   range(1, 300).pipe(
     map((distance) => TRILLION + BigInt(distance)),
-    solveWith<bigint, Factors>(new URL('./factor.worker.js', import.meta.url)),
+    solveWith(worker),
     filter(({ primes }) => primes.length === 1),
     map(({ of }) => of),
     toArray(),

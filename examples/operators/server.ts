@@ -3,7 +3,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
-import { openPool, PoolClosedError, TaskError } from 'rearguard';
+import { openPool, PoolClosedError, TaskError, type WorkerOf } from 'rearguard';
 
 const { values: given } = parseArgs({
   options: {
@@ -13,7 +13,8 @@ const { values: given } = parseArgs({
   },
 });
 
-const pool = openPool<typeof import('./factor.worker.js')>(new URL('./factor.worker.js', import.meta.url), {
+const worker: WorkerOf<typeof import('./factor.worker.js')> = new URL('./factor.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: given.workers === undefined ? undefined : Number(given.workers),
 });
 

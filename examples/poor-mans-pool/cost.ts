@@ -1,6 +1,6 @@
 // Measures the overhead of the pool: the tasks of the demo without their delays.
 //   node build/examples/poor-mans-pool/cost.js
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import type { Task } from './tasks.js';
 
 const TASKS = 200_000;
@@ -10,9 +10,10 @@ function* trivial(): Generator<Task> {
   for (let number = 1; number <= TASKS; number++) yield { number, operation: 'add', a: number, b: 1, secs: 0 };
 }
 
-const pool$ = workerPool<typeof import('./arithmetic.worker.js')>({
+const worker: WorkerOf<typeof import('./arithmetic.worker.js')> = new URL('./arithmetic.worker.js', import.meta.url);
+const pool$ = workerPool({
   scheduler: trivial,
-  worker: new URL('./arithmetic.worker.js', import.meta.url),
+  worker,
   size: 2,
 });
 

@@ -1,7 +1,7 @@
 // The demo of the original pool: random calculations that take up to three seconds. The controller prints and keeps each result.
 //   node build/examples/poor-mans-pool/main.js [--seed N] [--workers N] [--fast]
 import { parseArgs } from 'node:util';
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { type Answer, arithmetic } from './tasks.js';
 
@@ -25,9 +25,10 @@ function describe({ task: { operation, a, b }, value }: Answer): string {
   return `${operation}(${a}, ${b}) = ${shown.format(value)}`;
 }
 
-const pool$ = workerPool<typeof import('./arithmetic.worker.js')>({
+const worker: WorkerOf<typeof import('./arithmetic.worker.js')> = new URL('./arithmetic.worker.js', import.meta.url);
+const pool$ = workerPool({
   scheduler: () => arithmetic({ seed, fast: given.fast }),
-  worker: new URL('./arithmetic.worker.js', import.meta.url),
+  worker,
   size,
   processResult(answer) {
     console.log(`result: ${describe(answer)}, took time: ~${secs.format(answer.task.secs)}secs`);

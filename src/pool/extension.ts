@@ -39,7 +39,6 @@ export { windowSolver } from '../worker/window-solver.js';
 export { ADDONS, type DuplicateQueue, Duplicates, KeyPolicy } from './addons/eager-addons.js';
 export { takeAddonsFrom } from './addons/pool-addons.js';
 export { drainOnSignals } from './api/drain-on-signals.js';
-export type { NamedPool } from './api/named-pool.js';
 export { Pool } from './api/pool.js';
 export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';

@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openPool, type Pool, type Recycle } from 'rearguard';
+import { openPool, type Pool } from 'rearguard';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { Recycle } from '../../src/base/contract/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Deed, expectEnd, fixture, until } from '../support/mission.js';
 

@@ -55,9 +55,9 @@ describe('transform() between web streams', () => {
 
   it('gives results in order, through processResult, into another pool stream', async () => {
     pool = open();
-    const doubled = pool.transform<Deed>({
+    const doubled = pool.transform({
       ordered: true,
-      processResult: (value) => ({ do: 'add', a: value, b: value }),
+      processResult: (value): Deed => ({ do: 'add', a: value, b: value }),
     });
     const results = webStream(echoes(300))
       .pipeThrough(doubled)

@@ -228,7 +228,7 @@ describe('processResult', () => {
     let running = 0;
     let most = 0;
     const results = await all(
-      pool.solve<unknown>(echoes(1_000), {
+      pool.solve(echoes(1_000), {
         processConcurrency: 4,
         resultCapacity: 32,
         async processResult(value) {
@@ -250,7 +250,7 @@ describe('processResult', () => {
       finishFirst = resolve;
     });
     const results = await all(
-      pool.solve<unknown>(echoes(4), {
+      pool.solve(echoes(4), {
         ordered,
         processConcurrency: 2,
         async processResult(value) {
@@ -300,7 +300,7 @@ describe('processResult', () => {
       await turn();
       return `saved ${value}`;
     };
-    for await (const value of pool.iterate<string>(source.scheduler, { ...options, processResult })) {
+    for await (const value of pool.iterate(source.scheduler, { ...options, processResult })) {
       source.taken = taken.push(value);
       if (taken.length === 200) break;
     }

@@ -23,7 +23,7 @@ const messageOf = (n: number) => {
   return { n, answers, answer: (text: string) => void answers.push(text) };
 };
 type Message = ReturnType<typeof messageOf>;
-type Options = SolveOptions<Message, string>;
+type Options = SolveOptions<Message, string, string, number>;
 
 function consumer(given: Options = {}) {
   const path = join(folder(), 'job.journal');
@@ -33,7 +33,7 @@ function consumer(given: Options = {}) {
     if (n === BAD) throw new Error('bad');
     return `${n}!`;
   };
-  const pool = openPool<Message, string>(inlineWorker(solve) as never, { size: 1 });
+  const pool = openPool(inlineWorker(solve), { size: 1 });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions, disk = DISK): Options => ({

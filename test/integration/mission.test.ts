@@ -152,7 +152,7 @@ it('moves what transfer and transferTask name', async () => {
 
 it('awaits processResult one at a time and emits what it returns', async () => {
   let running = 0;
-  const pool$ = workerPool<Deed, number, string>({
+  const pool$ = workerPool({
     scheduler: echoes(40),
     worker: anyWorker,
     size: 2,

@@ -1,6 +1,7 @@
-import { type DeadLetter, openPool, type Rerun, type SolveOptions, solveWith, workerPool } from 'rearguard';
+import { type DeadLetter, openPool, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { from, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
+import type { Rerun } from '../../src/base/contract/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/mission.js';
 

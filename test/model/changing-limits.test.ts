@@ -1,5 +1,6 @@
-import { type OpenPoolOptions, OptionError, openPool, QueueFullError, type TaskContext, workerPool } from 'rearguard';
+import { type OpenPoolOptions, OptionError, openPool, QueueFullError, workerPool } from 'rearguard';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fleet/fleet.js';
 import { all, latest } from '../support/mission.js';

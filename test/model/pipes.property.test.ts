@@ -1,6 +1,7 @@
 import fc from 'fast-check';
-import { mapAsync, openPool, pullFrom, solveWith, type TaskContext, workerPool } from 'rearguard';
+import { mapAsync, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
 import { concatMap, from, identity, lastValueFrom, type Observable, range, tap } from 'rxjs';
 import { expect, test } from 'vitest';
 import {

@@ -19,10 +19,3 @@ const _onCrew$: Observable<string> = of('a').pipe(solveWith((text: string) => te
 const _last: Promise<string> = lastValueFrom(pool.solve(['a']));
 // @ts-expect-error: numbers come out
 const _returned = (): Observable<string> => pool.solve(['a']);
-
-const url = new URL('./worker.js', import.meta.url);
-// A file without a solver takes no task.
-// @ts-expect-error: it has a scheduler alone
-openPool<typeof import('./tasks.js')>(url).run({ upTo: 3 });
-// @ts-expect-error: the type of a task is no file
-openPool<{ a: number; b: number }>(url).run('anything');

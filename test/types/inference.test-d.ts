@@ -7,6 +7,7 @@ import {
   type PoolStatus,
   type Quorum,
   solveWith,
+  type WorkerOf,
   type WorkerPool,
   workerPool,
 } from 'rearguard';
@@ -25,12 +26,11 @@ expectTypeOf(workerPool<number, string>({ scheduler: [1], worker: url })).toExte
 workerPool<number, string>({ scheduler: ['one'], worker: url });
 
 // From the worker file.
-expectTypeOf(workerPool<typeof import('./worker.js')>({ scheduler: tasks, worker: url })).toEqualTypeOf<
-  WorkerPool<string>
->();
+const worker: WorkerOf<typeof import('./worker.js')> = new URL('./worker.js', import.meta.url);
+expectTypeOf(workerPool({ scheduler: tasks, worker })).toEqualTypeOf<WorkerPool<string>>();
 // @ts-expect-error: the worker file solves { a, b }
-workerPool<typeof import('./worker.js')>({ scheduler: [1], worker: url });
-expectTypeOf(openPool<typeof import('./worker.js')>(url)).toEqualTypeOf<Pool<{ a: number; b: number }, string>>();
+workerPool({ scheduler: [1], worker });
+expectTypeOf(openPool(worker)).toEqualTypeOf<Pool<{ a: number; b: number }, string>>();
 
 // From an inline solver.
 expectTypeOf(workerPool({ scheduler: [1, 2], worker: (n: number) => n > 1 })).toEqualTypeOf<WorkerPool<boolean>>();

@@ -1,5 +1,5 @@
 import type { WorkerPool } from 'rearguard';
-import { natsPool, serveWorkers, type WorkerHost } from 'rearguard/nats';
+import { type HostsOf, natsPool, serveWorkers, type WorkerHost } from 'rearguard/nats';
 import { expectTypeOf } from 'vitest';
 
 const worker = new URL('./worker.js', import.meta.url);
@@ -12,13 +12,15 @@ expectTypeOf(natsPool<number, string>({ ...server, scheduler: (from) => [from] }
 natsPool<number, string>({ ...server, scheduler: () => ['one'] });
 
 // From the worker file.
-expectTypeOf(
-  natsPool<typeof import('./worker.js')>({ ...server, scheduler: (from) => tasks.slice(from) }),
-).toEqualTypeOf<WorkerPool<string>>();
+const name: HostsOf<typeof import('./worker.js')> = 'sums';
+expectTypeOf(natsPool({ ...server, name, scheduler: (from) => tasks.slice(from) })).toEqualTypeOf<WorkerPool<string>>();
 // @ts-expect-error: the worker file solves { a, b }
-natsPool<typeof import('./worker.js')>({ ...server, scheduler: () => [1] });
+natsPool({ ...server, name, scheduler: () => [1] });
 
 // What processResult returns is emitted.
+expectTypeOf(
+  natsPool({ ...server, name, scheduler: tasks, processResult: (sum, { a }) => sum.length > a }),
+).toEqualTypeOf<WorkerPool<boolean>>();
 expectTypeOf(
   natsPool({ ...server, scheduler: () => [1], processResult: (result: string, task: number) => task + result.length }),
 ).toEqualTypeOf<WorkerPool<number>>();

@@ -1,1 +1,1 @@
-export const solve = (n: number): number => n;
+export const limit = 3;

@@ -25,8 +25,8 @@ expectTypeOf(acknowledged).toEqualTypeOf<WorkerPool<boolean>>();
 workerPool({
   scheduler: messages,
   worker: new URL('./worker.js', import.meta.url),
-  payload: ({ data }) => data,
   onOutcome: ({ task }) => task.ack(),
+  payload: ({ data }) => data,
 });
 expectTypeOf(pool.solve(messages, { payload: ({ data }) => data, onOutcome: ({ task }) => task.ack() })).toEqualTypeOf<
   PausableObservable<number>

@@ -1,10 +1,18 @@
-import { type DeadLetter, openPool, type PausableObservable, solveWith, type WorkerPool, workerPool } from 'rearguard';
+import {
+  type DeadLetter,
+  openPool,
+  type PausableObservable,
+  solveWith,
+  type WorkerOf,
+  type WorkerPool,
+  workerPool,
+} from 'rearguard';
 import { type Observable, of, Subject } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
 const length = (text: string): number => text.length;
 const pool = openPool(length);
-const url = new URL('./worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./worker.js')> = new URL('./worker.js', import.meta.url);
 
 // What processResult returns is what comes out, a promise awaited.
 const even = (count: number): boolean => count % 2 === 0;
@@ -23,9 +31,9 @@ expectTypeOf(pool.solve(['a'], { processResult: even })).toEqualTypeOf<PausableO
 expectTypeOf(pool.iterate(['a'], { processResult: evenLater })).toEqualTypeOf<AsyncIterableIterator<string>>();
 expectTypeOf(pool.transform({ processResult: even })).toEqualTypeOf<TransformStream<string, boolean>>();
 expectTypeOf(pool.solve(['a'], { processResult: () => undefined })).toEqualTypeOf<PausableObservable<undefined>>();
-expectTypeOf(
-  workerPool<string, number, Date>({ scheduler: ['a'], worker: url, processResult: (n) => new Date(n) }),
-).toEqualTypeOf<WorkerPool<Date>>();
+expectTypeOf(workerPool({ scheduler: [{ a: 1, b: 2 }], worker, processResult: (sum) => new Date(sum) })).toEqualTypeOf<
+  WorkerPool<Date>
+>();
 
 // It sees the result and the task.
 pool.solve(['a'], {
@@ -34,7 +42,7 @@ pool.solve(['a'], {
     expectTypeOf(task).toEqualTypeOf<string>();
   },
 });
-openPool<typeof import('./worker.js')>(url).solve([{ a: 1, b: 2 }], {
+openPool(worker).solve([{ a: 1, b: 2 }], {
   processResult(result, task) {
     expectTypeOf(result).toEqualTypeOf<string>();
     expectTypeOf(task).toEqualTypeOf<{ a: number; b: number }>();

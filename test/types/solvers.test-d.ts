@@ -3,12 +3,15 @@ import {
   drainOnSignals,
   openPool,
   type PausableObservable,
+  type Pool,
+  sharedPool,
   solveWith,
   type WorkerOf,
   type WorkerPool,
   workerPool,
 } from 'rearguard';
-import { natsPool, serveWorkers } from 'rearguard/nats';
+import { type HostsOf, natsPool, serveWorkers } from 'rearguard/nats';
+import { inlineWorker } from 'rearguard/testing';
 import { exposeBatchSolver, exposeSolvers } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
@@ -24,32 +27,40 @@ type Named = { default: typeof named };
 const url = new URL('./named.js', import.meta.url);
 const worker: WorkerOf<Named> = url;
 const factory: WorkerOf<Named> = () => new Worker(url);
-const pool = openPool<Named>(url);
-const run = { connection: '', name: '' };
+const pool = openPool(worker);
+const name: HostsOf<Named> = 'named';
+const run = { connection: '', name };
 
 drainOnSignals(pool);
 serveWorkers({ ...run, worker });
 expectTypeOf(openPool(worker)).toEqualTypeOf(pool);
 expectTypeOf(openPool(factory)).toEqualTypeOf(pool);
 expectTypeOf(openPool(named)).toEqualTypeOf(pool);
+expectTypeOf(sharedPool('named', () => openPool(worker))).toEqualTypeOf(pool);
+expectTypeOf(openPool(inlineWorker({ half: (n: number) => n / 2 })).call.half(1)).toEqualTypeOf<Promise<number>>();
+const _written: Pool<never, never, { words(text: string): string[] }> = openPool(
+  exposeSolvers({ words: named.solvers.words }),
+);
+expectTypeOf(
+  workerPool({ scheduler: [new Date()], worker, solver: 'text', payload: (date) => date.getTime() }),
+).toEqualTypeOf<WorkerPool<string>>();
+expectTypeOf(of(new Date()).pipe(solveWith(pool, { solver: 'text', payload: (date) => date.getTime() }))).toEqualTypeOf<
+  Observable<string>
+>();
 expectTypeOf(pool.call.text(1, { timeout: 1 })).toEqualTypeOf<Promise<string>>();
 expectTypeOf(pool.run('', { solver: 'words' })).toEqualTypeOf<Promise<string[]>>();
 expectTypeOf(pool.solve([''], { solver: 'digits' })).toEqualTypeOf<PausableObservable<number>>();
 expectTypeOf(pool.solve([1], { solver: 'text', processResult: (text, n) => text.length > n })).toEqualTypeOf<
   PausableObservable<boolean>
 >();
-expectTypeOf(workerPool<Named, 'text'>({ scheduler: [1], worker: url, solver: 'text' })).toEqualTypeOf<
-  WorkerPool<string>
->();
+expectTypeOf(workerPool({ scheduler: [1], worker, solver: 'text' })).toEqualTypeOf<WorkerPool<string>>();
 expectTypeOf(
   workerPool({ scheduler: (from) => [from], worker, solver: 'text', processResult: (text) => text.length }),
 ).toEqualTypeOf<WorkerPool<number>>();
-expectTypeOf(natsPool<Named, 'text'>({ ...run, scheduler: () => [1], solver: 'text' })).toEqualTypeOf<
-  WorkerPool<string>
->();
+expectTypeOf(natsPool({ ...run, scheduler: () => [1], solver: 'text' })).toEqualTypeOf<WorkerPool<string>>();
 expectTypeOf(of(1).pipe(solveWith(pool, { solver: 'text' }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of(1).pipe(solveWith(worker, { solver: 'text', size: 1 }))).toEqualTypeOf<Observable<string>>();
-expectTypeOf(of(1).pipe(solveWith<Named, 'text'>(url, { solver: 'text' }))).toEqualTypeOf<Observable<string>>();
+expectTypeOf(of(1).pipe(solveWith(factory, { solver: 'text' }))).toEqualTypeOf<Observable<string>>();
 
 // @ts-expect-error: no such solver
 void pool.call.other(1);
@@ -68,13 +79,15 @@ workerPool({ scheduler: [1], worker, solver: 'other' });
 // @ts-expect-error: no such solver
 workerPool({ scheduler: [1], worker: factory, solver: 'other' });
 // @ts-expect-error: no solver
+of(1).pipe(solveWith(pool));
+// @ts-expect-error: no solver
+workerPool({ scheduler: [1], worker: named });
+// @ts-expect-error: no solver
 workerPool({ scheduler: [1], worker });
 // @ts-expect-error: the tasks of another solver
-workerPool<Named, 'words'>({ scheduler: [1], worker: url, solver: 'words' });
-// @ts-expect-error: the tasks of another solver
-workerPool<Named>({ scheduler: [1], worker: url, solver: 'words' });
+workerPool({ scheduler: [1], worker, solver: 'words' });
 // @ts-expect-error: no such solver
-natsPool<Named, 'text'>({ ...run, scheduler: () => [1], solver: 'other' });
+natsPool({ ...run, scheduler: () => [1], solver: 'other' });
 // @ts-expect-error: the tasks of another solver
 of(1).pipe(solveWith(pool, { solver: 'words' }));
 // @ts-expect-error: an open pool has its crew
@@ -82,7 +95,8 @@ solveWith(pool, { solver: 'text', size: 1 });
 
 const batch = exposeBatchSolver(async (rows: { n: number }[]) => rows.map(({ n }) => (n < 0 ? new RangeError() : n)));
 type Batch = { default: typeof batch };
-const rows = openPool<Batch>(url, { window: { size: 2, by: ({ n }) => n } });
+const batchWorker: WorkerOf<Batch> = url;
+const rows = openPool(batchWorker, { window: { size: 2, by: ({ n }) => n } });
 
 expectTypeOf(rows.run({ n: 1 })).toEqualTypeOf<Promise<number>>();
 expectTypeOf(openPool(batch, { window: { size: 2, by: ({ n }) => n } })).toEqualTypeOf(rows);
@@ -94,7 +108,7 @@ void rows.run([{ n: 1 }]);
 // @ts-expect-error: no results
 exposeBatchSolver((_rows: number[]) => undefined);
 
-natsPool<Named, 'text', number>({
+natsPool({
   ...run,
   scheduler: (from) => [from],
   solver: 'text',

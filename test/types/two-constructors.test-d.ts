@@ -1,5 +1,12 @@
-import { type OpenPoolOptions, openPool, type SolveOptions, type WorkerPoolOptions, workerPool } from 'rearguard';
-import type { NatsPoolOptions, OpenNatsPoolOptions, ServeWorkersOptions } from 'rearguard/nats';
+import {
+  type OpenPoolOptions,
+  openPool,
+  type SolveOptions,
+  type WorkerOf,
+  type WorkerPoolOptions,
+  workerPool,
+} from 'rearguard';
+import type { HostsOf, NatsPoolOptions, OpenNatsPoolOptions, ServeWorkersOptions } from 'rearguard/nats';
 import { natsPool, openNatsPool } from 'rearguard/nats';
 import { inlineNats } from 'rearguard/testing';
 import { exposeBatchSolver, exposeSolvers } from 'rearguard/worker';
@@ -12,6 +19,9 @@ const batch = exposeBatchSolver((tasks: readonly number[]) => tasks.map(String))
 type File = typeof import('./worker.js');
 type Named = { default: typeof named };
 type Batch = { default: typeof batch };
+declare const file: { worker: WorkerOf<File>; name: HostsOf<File> };
+declare const ofNames: { worker: WorkerOf<Named>; name: HostsOf<Named> };
+declare const ofBatches: { worker: WorkerOf<Batch>; name: HostsOf<Batch> };
 
 // Every option has a place: at the controller or at the hosts. But a host has the slots that it announced, and no spare ones.
 // And tasks wait for hosts without a limit.
@@ -23,23 +33,25 @@ declare const options: SolveOptions<number, string, Date> & Pick<WorkerPoolOptio
 expectTypeOf(natsPool({ ...where, ...options })).toEqualTypeOf(workerPool({ worker, ...options }));
 
 const sums = { scheduler: [{ a: 1, b: 2 }], ordered: true };
-expectTypeOf(natsPool<File>({ ...where, ...sums, key: ({ a }) => a })).toEqualTypeOf(
-  workerPool<File>({ worker, ...sums }),
+expectTypeOf(natsPool({ ...where, name: file.name, ...sums, key: ({ a }) => a })).toEqualTypeOf(
+  workerPool({ worker: file.worker, ...sums }),
 );
 
 const sizes = { scheduler: ['one'], solver: 'size' as const };
-expectTypeOf(natsPool<Named, 'size'>({ ...where, ...sizes })).toEqualTypeOf(
-  workerPool<Named, 'size'>({ worker, ...sizes }),
+expectTypeOf(natsPool({ ...where, name: ofNames.name, ...sizes })).toEqualTypeOf(
+  workerPool({ worker: ofNames.worker, ...sizes }),
 );
 
 expectTypeOf(openNatsPool<number, string>(where)).toEqualTypeOf(openPool<number, string>(worker));
-expectTypeOf(openNatsPool<File>(where)).toEqualTypeOf(openPool<File>(worker));
-expectTypeOf(openNatsPool<Named>(where)).toEqualTypeOf(openPool<Named>(worker));
+expectTypeOf(openNatsPool({ ...where, name: file.name })).toEqualTypeOf(openPool(file.worker));
+expectTypeOf(openNatsPool({ ...where, name: ofNames.name })).toEqualTypeOf(openPool(ofNames.worker));
 
 const window = { size: 2, withinMs: 1 };
-expectTypeOf(openNatsPool<Batch>({ ...where, window })).toEqualTypeOf(openPool<Batch>(worker, { window }));
+expectTypeOf(openNatsPool({ ...where, name: ofBatches.name, window })).toEqualTypeOf(
+  openPool(ofBatches.worker, { window }),
+);
 
 // @ts-expect-error: it belongs to the hosts
-natsPool<File>({ ...where, ...sums, size: 2 });
+natsPool({ ...where, name: file.name, ...sums, size: 2 });
 // @ts-expect-error: the worker file solves { a, b }
-openNatsPool<File>(where).run(1);
+openNatsPool({ ...where, name: file.name }).run(1);

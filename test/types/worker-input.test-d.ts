@@ -6,6 +6,7 @@ import {
   type Pool,
   solveWith,
   type WorkerInput,
+  type WorkerOf,
   type WorkerPool,
   workerPool,
 } from 'rearguard';
@@ -18,29 +19,33 @@ type Sum = typeof import('./worker.js');
 type Terms = { a: number; b: number };
 const url = new URL('./worker.js', import.meta.url);
 const factory = (): Worker => new Worker(url);
+const worker: WorkerOf<Sum> = url;
+const made: WorkerOf<Sum> = factory;
+const tasks: WorkerOf<typeof import('./tasks.js')> = url;
 const terms = [{ a: 1, b: 2 }];
 
 // From the worker file: what its solver takes and gives, whether the worker is a URL or a factory.
-expectTypeOf(openPool<Sum>(url)).toEqualTypeOf<Pool<Terms, string>>();
-expectTypeOf(openPool<Sum>(factory, { size: 2 })).toEqualTypeOf<Pool<Terms, string>>();
-expectTypeOf(workerPool<Sum>({ scheduler: terms, worker: url })).toEqualTypeOf<WorkerPool<string>>();
-expectTypeOf(workerPool<Sum>({ scheduler: of(...terms), worker: factory })).toEqualTypeOf<WorkerPool<string>>();
-expectTypeOf(of(...terms).pipe(solveWith<Sum>(url, { size: 2 }))).toEqualTypeOf<Observable<string>>();
-workerPool<Sum>({ scheduler: () => terms.values(), worker: url });
-workerPool<Sum>({ scheduler: fromThread<typeof import('./tasks.js')>(url, { upTo: 3 }), worker: factory });
+expectTypeOf(openPool(worker)).toEqualTypeOf<Pool<Terms, string>>();
+expectTypeOf(openPool(made, { size: 2 })).toEqualTypeOf<Pool<Terms, string>>();
+expectTypeOf(workerPool({ scheduler: terms, worker })).toEqualTypeOf<WorkerPool<string>>();
+expectTypeOf(workerPool({ scheduler: of(...terms), worker: made })).toEqualTypeOf<WorkerPool<string>>();
+expectTypeOf(of(...terms).pipe(solveWith(worker, { size: 2 }))).toEqualTypeOf<Observable<string>>();
+workerPool({ scheduler: () => terms.values(), worker });
+workerPool({ scheduler: fromThread(tasks, { upTo: 3 }), worker: made });
 // @ts-expect-error: the worker file solves { a, b }
-workerPool<Sum>({ scheduler: of(1), worker: factory });
+workerPool({ scheduler: of(1), worker: made });
 // @ts-expect-error: b is missing
-workerPool<Sum>({ scheduler: [{ a: 1 }], worker: url });
+workerPool({ scheduler: [{ a: 1 }], worker });
 // @ts-expect-error: another solver than that of the file
-openPool<Sum>((n: number) => `${n}`);
+const _other: WorkerOf<Sum> = (n: number) => `${n}`;
 // @ts-expect-error: a path is no URL
-openPool<Sum>('./worker.js');
+const _path: WorkerOf<Sum> = './worker.js';
 // A double for the file.
-expectTypeOf(openPool<Sum>(({ a, b }: Terms) => `${a + b}`)).toEqualTypeOf<Pool<Terms, string>>();
+const double: WorkerOf<Sum> = ({ a, b }) => `${a + b}`;
+expectTypeOf(openPool(double)).toEqualTypeOf<Pool<Terms, string>>();
 
 // The pool of a file, wherever its tasks come from and its results go.
-const sums = openPool<Sum>(url);
+const sums = openPool(worker);
 expectTypeOf(sums.run({ a: 1, b: 2 })).toEqualTypeOf<Promise<string>>();
 expectTypeOf(sums.solve(terms)).toEqualTypeOf<PausableObservable<string>>();
 expectTypeOf(sums.iterate(terms)).toEqualTypeOf<AsyncIterableIterator<string>>();

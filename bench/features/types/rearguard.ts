@@ -1,6 +1,7 @@
-import { openPool } from '../../../dist/types/index.js';
+import { openPool, type WorkerOf } from '../../../dist/types/index.js';
 
-const pool = openPool<typeof import('./rearguard.worker.ts')>(new URL('./rearguard.worker.ts', import.meta.url));
+const worker: WorkerOf<typeof import('./rearguard.worker.ts')> = new URL('./rearguard.worker.ts', import.meta.url);
+const pool = openPool(worker);
 pool.run({ a: 1, b: 2 });
 // @ts-expect-error: b is missing
 pool.run({ a: 1 });

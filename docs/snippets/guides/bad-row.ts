@@ -1,7 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const worker = new URL('./insert.worker.js', import.meta.url);
-const pool = openPool<typeof import('./insert.worker.js')>(worker, { window: { size: 3 } });
+const worker: WorkerOf<typeof import('./insert.worker.js')> = new URL('./insert.worker.js', import.meta.url);
+const pool = openPool(worker, { window: { size: 3 } });
 
 const calls = ['ann', '', 'bob'].map((name) => pool.run({ table: 'users', name }));
 for (const call of await Promise.allSettled(calls)) {

@@ -1,7 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const worker = new URL('./greeting.worker.js', import.meta.url);
-const pool = openPool<typeof import('./greeting.worker.js')>(worker, { size: 2 });
+const worker: WorkerOf<typeof import('./greeting.worker.js')> = new URL('./greeting.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 2 });
 
 console.log(await pool.run('Ada'));
 pool.broadcast('good evening');

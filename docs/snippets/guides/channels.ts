@@ -1,12 +1,13 @@
 import { subscribe } from 'node:diagnostics_channel';
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
 subscribe('rearguard:worker:lost', (message) => {
   const { pool, workerId, reason } = message as { pool: string; workerId: number; reason: string };
   console.log(`${pool}: worker ${workerId} ${reason}`);
 });
 
-const pool = openPool<typeof import('./poison.worker.js')>(new URL('./poison.worker.js', import.meta.url), {
+const worker: WorkerOf<typeof import('./poison.worker.js')> = new URL('./poison.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 1,
   name: 'reports',
 });

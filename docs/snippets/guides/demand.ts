@@ -1,4 +1,4 @@
-import { fromDemand, workerPool } from 'rearguard';
+import { fromDemand, type WorkerOf, workerPool } from 'rearguard';
 import { concatAll, concatMap, lastValueFrom, reduce, takeWhile } from 'rxjs';
 
 const table = Array.from({ length: 5_000 }, (_, row) => `row number ${row}`);
@@ -16,9 +16,10 @@ const rows = fromDemand<string>((demand$) =>
   ),
 );
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: rows,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 const words = await lastValueFrom(counts$.pipe(reduce((sum, count) => sum + count, 0)));

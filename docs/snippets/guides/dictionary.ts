@@ -1,7 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const worker = new URL('./dictionary.worker.js', import.meta.url);
-const pool = openPool<typeof import('./dictionary.worker.js')>(worker, {
+const worker: WorkerOf<typeof import('./dictionary.worker.js')> = new URL('./dictionary.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 2,
   setupData: ['lantern', 'rearguard'],
 });

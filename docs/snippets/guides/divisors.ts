@@ -1,8 +1,8 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, map, take, toArray } from 'rxjs';
 
-const worker = new URL('./divisors.worker.js', import.meta.url);
-const pool = openPool<typeof import('./divisors.worker.js')>(worker, { size: 2 });
+const worker: WorkerOf<typeof import('./divisors.worker.js')> = new URL('./divisors.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 2 });
 
 const all$ = pool.solve([6, 28]).pipe(toArray());
 const sums = new Map<number, number>();

@@ -1,11 +1,12 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   *scheduler() {
     for (;;) yield 'there is always one more';
   },
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 let results = 0;

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
-const worker = new URL('./patient.worker.js', import.meta.url);
-const pool = openPool<typeof import('./patient.worker.js')>(worker, {
+const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: { min: 0, max: 3 },
   idleTimeout: 50,
 });

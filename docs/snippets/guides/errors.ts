@@ -1,7 +1,7 @@
-import { openPool, TaskError } from 'rearguard';
+import { openPool, TaskError, type WorkerOf } from 'rearguard';
 
-const worker = new URL('./picky.worker.js', import.meta.url);
-const pool = openPool<typeof import('./picky.worker.js')>(worker, { size: 1 });
+const worker: WorkerOf<typeof import('./picky.worker.js')> = new URL('./picky.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 1 });
 
 try {
   await pool.run('far too long for it');

@@ -1,11 +1,12 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 
 const texts = ['a task', 'a longer task', 'the longest task of them all'];
 let words = 0;
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: texts,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 counts$.subscribe({

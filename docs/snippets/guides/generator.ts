@@ -1,4 +1,4 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, tap, toArray } from 'rxjs';
 
 let pulled = 0;
@@ -17,9 +17,10 @@ function* texts() {
   }
 }
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: texts,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
   size: 2,
   queueCapacity: 10,
 });

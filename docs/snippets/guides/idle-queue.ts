@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events';
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
 const queue = new EventEmitter();
 
@@ -12,7 +12,8 @@ async function* messages(_from: number, signal: AbortSignal) {
   }
 }
 
-const pool = openPool<typeof import('./words.worker.js')>(new URL('./words.worker.js', import.meta.url));
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const pool = openPool(worker);
 
 for await (const count of pool.iterate(messages)) {
   console.log(`${count} words`);

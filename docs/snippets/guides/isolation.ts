@@ -1,7 +1,7 @@
-import { openPool, WorkerLostError } from 'rearguard';
+import { openPool, WorkerLostError, type WorkerOf } from 'rearguard';
 
-const worker = new URL('./fragile.worker.js', import.meta.url);
-const pool = openPool<typeof import('./fragile.worker.js')>(worker, { size: 2, isolation: 'process' });
+const worker: WorkerOf<typeof import('./fragile.worker.js')> = new URL('./fragile.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 2, isolation: 'process' });
 
 console.log(await pool.run('a picture'));
 

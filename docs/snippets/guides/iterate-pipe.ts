@@ -1,9 +1,10 @@
-import { pullFrom, workerPool } from 'rearguard';
+import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { map } from 'rxjs';
 
-const counts$ = workerPool<string, number>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: ['one', 'two words', 'and three more'],
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
   ordered: true,
 });
 

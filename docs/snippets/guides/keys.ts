@@ -1,14 +1,15 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { filter } from 'rxjs';
 
-const bookings$ = workerPool<typeof import('./account.worker.js')>({
+const worker: WorkerOf<typeof import('./account.worker.js')> = new URL('./account.worker.js', import.meta.url);
+const bookings$ = workerPool({
   scheduler: [
     { account: 'ann', amount: 40 },
     { account: 'ann', amount: 10 },
     { account: 'bob', amount: 20 },
     { account: 'ann', amount: 1 },
   ],
-  worker: new URL('./account.worker.js', import.meta.url),
+  worker,
   size: 3,
   key: ({ account }) => account,
 });

@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 
 async function* lines() {
@@ -12,9 +12,10 @@ async function* lines() {
   }
 }
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: lines,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 const words = await lastValueFrom(counts$.pipe(reduce((sum, count) => sum + count, 0)));

@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<typeof import('./printing.worker.js')>(new URL('./printing.worker.js', import.meta.url), {
+const worker: WorkerOf<typeof import('./printing.worker.js')> = new URL('./printing.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 1,
   logs: 'capture',
 });

@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<typeof import('./words.worker.js')>(new URL('./words.worker.js', import.meta.url));
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const pool = openPool(worker);
 
 console.log(await pool.map(['now three words', 'one', 'two words']));
 

@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<typeof import('./text.worker.js')>(new URL('./text.worker.js', import.meta.url));
+const worker: WorkerOf<typeof import('./text.worker.js')> = new URL('./text.worker.js', import.meta.url);
+const pool = openPool(worker);
 
 console.log(await pool.call.hash('to be'));
 console.log(await pool.run({ text: 'to be or not to be', word: 'be' }, { solver: 'count' }));

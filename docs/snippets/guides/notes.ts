@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fromThread, workerPool } from 'rearguard';
+import { fromThread, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 
 /** Simulates a big file. */
@@ -9,9 +9,11 @@ const folder = await mkdtemp(join(tmpdir(), 'notes-'));
 const path = join(folder, 'notes.json');
 await writeFile(path, JSON.stringify(Array.from({ length: 5_000 }, (_, n) => ({ text: `note number ${n}` }))));
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
-  scheduler: fromThread<typeof import('./notes.worker.js')>(new URL('./notes.worker.js', import.meta.url), path),
-  worker: new URL('./words.worker.js', import.meta.url),
+const tasks: WorkerOf<typeof import('./notes.worker.js')> = new URL('./notes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
+  scheduler: fromThread(tasks, path),
+  worker,
 });
 
 const words = await lastValueFrom(counts$.pipe(reduce((sum, count) => sum + count, 0)));

@@ -1,9 +1,10 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
-const slept$ = workerPool<typeof import('./patient.worker.js')>({
+const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const slept$ = workerPool({
   scheduler: [60, 5, 20],
-  worker: new URL('./patient.worker.js', import.meta.url),
+  worker,
   size: 3,
   ordered: true,
 });

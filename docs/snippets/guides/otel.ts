@@ -1,11 +1,12 @@
 import { trace } from '@opentelemetry/api';
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { instrument } from 'rearguard/otel';
 
 new NodeTracerProvider().register();
 
-const pool = openPool<typeof import('./traced.worker.js')>(new URL('./traced.worker.js', import.meta.url), {
+const worker: WorkerOf<typeof import('./traced.worker.js')> = new URL('./traced.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 1,
 });
 instrument(pool, { name: 'words' });

@@ -1,11 +1,12 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
 
 const readings$ = new Subject<string>();
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: readings$,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
   size: 1,
   queueCapacity: 1,
   overflow: { strategy: 'drop-oldest', limit: 5 },

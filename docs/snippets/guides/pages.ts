@@ -1,4 +1,4 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 
 /** Simulates a paged API or a database cursor. */
@@ -14,9 +14,10 @@ async function* texts() {
   }
 }
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: texts,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 const words = await lastValueFrom(counts$.pipe(reduce((sum, count) => sum + count, 0)));

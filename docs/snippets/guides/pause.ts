@@ -1,7 +1,8 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
-const pool = openPool<typeof import('./patient.worker.js')>(new URL('./patient.worker.js', import.meta.url), {
+const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 1,
 });
 console.log(await pool.run(10));

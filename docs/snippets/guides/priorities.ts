@@ -1,7 +1,8 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
-const pool = openPool<typeof import('./words.worker.js')>(new URL('./words.worker.js', import.meta.url), {
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 1,
 });
 pool.pause();

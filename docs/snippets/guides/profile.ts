@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const worker = new URL('./words.worker.js', import.meta.url);
-const pool = openPool<typeof import('./words.worker.js')>(worker, { size: 1 });
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 1 });
 
 const count = pool.run('a long text '.repeat(1_000_000));
 const profile = await pool.profile({ ms: 500 });

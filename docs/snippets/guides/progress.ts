@@ -1,12 +1,13 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
 
 const texts = ['a task', 'a longer task', 'the longest task of them all'];
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: texts,
   total: texts.length,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 const progress = showProgress(counts$, { unit: 'text', screen: process.stdout, clear: true });

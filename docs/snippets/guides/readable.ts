@@ -1,13 +1,14 @@
 import { Readable } from 'node:stream';
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 
 /** Simulates the rows of a database driver. */
 const rows = (): Readable => Readable.from(['the first row', 'the second row', 'the last row']);
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   scheduler: rows,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 for (const run of ['the first run', 'the second run']) {

@@ -1,8 +1,8 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
-const worker = new URL('./words.worker.js', import.meta.url);
-const pool = openPool<typeof import('./words.worker.js')>(worker, {
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 1,
   recycle: { afterTasks: 1_000, aboveHeapMb: 512 },
 });

@@ -1,7 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const worker = new URL('./patient.worker.js', import.meta.url);
-const pool = openPool<typeof import('./patient.worker.js')>(worker, { size: 1 });
+const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 1 });
 
 pool.resize(3);
 await pool.ready;

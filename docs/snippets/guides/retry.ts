@@ -1,11 +1,12 @@
-import { type DeadLetter, workerPool } from 'rearguard';
+import { type DeadLetter, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
 const letters: DeadLetter<string>[] = [];
 
-const pages$ = workerPool<typeof import('./flaky.worker.js')>({
+const worker: WorkerOf<typeof import('./flaky.worker.js')> = new URL('./flaky.worker.js', import.meta.url);
+const pages$ = workerPool({
   scheduler: ['calm', 'busy', 'down', 'missing'],
-  worker: new URL('./flaky.worker.js', import.meta.url),
+  worker,
   retry: {
     attempts: 3,
     delay: (attempt) => 10 * 2 ** attempt,

@@ -1,8 +1,8 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
-const worker = new URL('./row.worker.js', import.meta.url);
-const pool = openPool<typeof import('./row.worker.js')>(worker, { size: 1 });
+const worker: WorkerOf<typeof import('./row.worker.js')> = new URL('./row.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 1 });
 
 /** Simulates a parser that reuses one object for all rows. */
 function* parsed() {

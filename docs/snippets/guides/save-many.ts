@@ -1,13 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
 let saving = 0;
 let mostAtOnce = 0;
 
-const saved$ = workerPool<typeof import('./words.worker.js'), string>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const saved$ = workerPool({
   scheduler: ['one', 'two words', 'now three words', 'and these are four'],
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
   async processResult(count, text) {
     mostAtOnce = Math.max(mostAtOnce, ++saving);
     await sleep(20);

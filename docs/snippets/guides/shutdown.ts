@@ -1,10 +1,11 @@
-import { drainOnSignals, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   *scheduler() {
     for (;;) yield 'there is always one more';
   },
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 drainOnSignals(counts$, { within: 10_000 });

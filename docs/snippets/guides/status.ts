@@ -1,12 +1,13 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, takeWhile } from 'rxjs';
 
-const counts$ = workerPool<typeof import('./words.worker.js')>({
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const counts$ = workerPool({
   *scheduler() {
     for (let i = 0; i < 5_000; i++) yield `text number ${i}`;
   },
   total: 5_000,
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker,
 });
 
 const end = lastValueFrom(counts$.status$.pipe(takeWhile(({ phase }) => phase !== 'stopped', true)));

@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<number, string>(new URL('./pages.worker.js', import.meta.url), { size: 1 });
+const worker: WorkerOf<typeof import('./pages.worker.js')> = new URL('./pages.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 1 });
 
 console.log(await pool.run(4, { onProgress: (share: number) => console.log(`${share * 100}%`) }));
 

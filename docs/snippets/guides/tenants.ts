@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<typeof import('./account.worker.js')>(new URL('./account.worker.js', import.meta.url), {
+const worker: WorkerOf<typeof import('./account.worker.js')> = new URL('./account.worker.js', import.meta.url);
+const pool = openPool(worker, {
   size: 1,
   perKey: { concurrency: 2, rate: { limit: 100, perMs: 1000 }, fair: true },
 });

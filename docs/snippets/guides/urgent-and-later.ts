@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<string, number>(new URL('./words.worker.js', import.meta.url), { size: 1 });
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const pool = openPool(worker, { size: 1 });
 
 await Promise.all([
   pool.run('a', { delay: 200 }).then(() => console.log('later')),

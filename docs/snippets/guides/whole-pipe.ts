@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { mapAsync, pullFrom, solveWith } from 'rearguard';
+import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { bufferCount, filter, take } from 'rxjs';
 
-const worker = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 let pulled = 0;
 
 function* texts() {
@@ -11,7 +11,7 @@ function* texts() {
 
 pullFrom(texts)
   .pipe(
-    solveWith<string, number>(worker, { size: 2 }),
+    solveWith(worker, { size: 2 }),
     filter((count) => count > 0),
     bufferCount(50),
     // A slow upload. It pauses the pool, which pauses the generator.

@@ -1,6 +1,8 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 
-workerPool<typeof import('./insert.worker.js')>({
+const worker: WorkerOf<typeof import('./insert.worker.js')> = new URL('./insert.worker.js', import.meta.url);
+
+workerPool({
   scheduler: [
     { table: 'users', name: 'ann' },
     { table: 'towns', name: 'oslo' },
@@ -8,7 +10,7 @@ workerPool<typeof import('./insert.worker.js')>({
     { table: 'towns', name: 'rome' },
     { table: 'users', name: 'eve' },
   ],
-  worker: new URL('./insert.worker.js', import.meta.url),
+  worker,
   window: { size: 100, withinMs: 50, by: ({ table }) => table },
   ordered: true,
 }).subscribe((line) => console.log(line));

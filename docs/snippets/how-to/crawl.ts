@@ -1,4 +1,4 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { claim, claims } from '../../../examples/crawl/claims.js';
 import { smallSite } from './small-site.js';
@@ -9,9 +9,13 @@ const start = `${site.url}/`;
 const claimed = claims(10_000);
 claim(claimed, start, -1);
 
-const pages$ = workerPool<typeof import('./page.worker.js')>({
+const worker: WorkerOf<typeof import('./page.worker.js')> = new URL(
+  './page.worker.js',
+  import.meta.url,
+);
+const pages$ = workerPool({
   scheduler: [start],
-  worker: new URL('./page.worker.js', import.meta.url),
+  worker,
   size: 2,
   concurrency: 4,
   rate: { limit: 20, perMs: 1_000 },

@@ -1,12 +1,14 @@
 import type { AddressInfo } from 'node:net';
 import express from 'express';
-import { openPool, QueueFullError, TaskTimeoutError } from 'rearguard';
+import { openPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
+
+const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
+  './primes.worker.js',
+  import.meta.url,
+);
 
 // Open one pool for the whole process, not one for each request.
-const pool = openPool<typeof import('./primes.worker.js')>(
-  new URL('./primes.worker.js', import.meta.url),
-  { maxQueue: 100 },
-);
+const pool = openPool(worker, { maxQueue: 100 });
 
 const app = express();
 

@@ -1,13 +1,15 @@
 import fastify, { type FastifyInstance } from 'fastify';
-import { openPool, QueueFullError, TaskTimeoutError } from 'rearguard';
+import { openPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
+
+const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
+  './primes.worker.js',
+  import.meta.url,
+);
 
 /** Creates a server with its own pool. Closing the server closes the pool. */
 async function build(): Promise<FastifyInstance> {
   const app = fastify();
-  const pool = openPool<typeof import('./primes.worker.js')>(
-    new URL('./primes.worker.js', import.meta.url),
-    { maxQueue: 100 },
-  );
+  const pool = openPool(worker, { maxQueue: 100 });
   app.addHook('onClose', () => pool.close());
 
   const schema = {

@@ -1,4 +1,4 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { flakyServer } from './flaky-server.js';
 
@@ -12,9 +12,13 @@ interface Refusal {
   readonly status?: number;
 }
 
-const customers$ = workerPool<typeof import('./fetch.worker.js')>({
+const worker: WorkerOf<typeof import('./fetch.worker.js')> = new URL(
+  './fetch.worker.js',
+  import.meta.url,
+);
+const customers$ = workerPool({
   scheduler: urls,
-  worker: new URL('./fetch.worker.js', import.meta.url),
+  worker,
   size: 1,
   concurrency: 8,
   rate: { limit: 10, perMs: 250 },

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 import { pieces } from './pieces.js';
 
@@ -11,9 +11,13 @@ const path = join(folder, 'server.log');
 const line = (n: number): string => `${n} ${n % 100 === 0 ? 'ERROR' : 'INFO'} a line\n`;
 await writeFile(path, Array.from({ length: 200_000 }, (_, n) => line(n)).join(''));
 
-const errors$ = workerPool<typeof import('./errors.worker.js')>({
+const worker: WorkerOf<typeof import('./errors.worker.js')> = new URL(
+  './errors.worker.js',
+  import.meta.url,
+);
+const errors$ = workerPool({
   scheduler: () => pieces(path, 256 * 1024),
-  worker: new URL('./errors.worker.js', import.meta.url),
+  worker,
 });
 
 console.log(

@@ -1,10 +1,12 @@
 import { appendFile, readdir } from 'node:fs/promises';
-import { mapAsync, pullFrom, solveWith } from 'rearguard';
+import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map } from 'rxjs';
+
+const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
 
 pullFrom(await readdir('.')) // or a generator, a stream
   .pipe(
-    solveWith<typeof import('./hash.worker.ts')>(new URL('./hash.worker.ts', import.meta.url), {
+    solveWith(worker, {
       deadLetters: { next: ({ task, error }) => console.error(`${task}: ${error.message}`) },
     }),
     map(({ file, sha256 }) => `${sha256} ${file}\n`),

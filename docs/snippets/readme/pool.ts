@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<typeof import('./hash.worker.ts')>(new URL('./hash.worker.ts', import.meta.url));
+const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
+const pool = openPool(worker);
 
 const { sha256 } = await pool.run('package.json');
 console.log(sha256);

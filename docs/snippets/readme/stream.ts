@@ -1,9 +1,11 @@
 import { readdir } from 'node:fs/promises';
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 
-workerPool<typeof import('./hash.worker.ts')>({
+const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
+
+workerPool({
   scheduler: await readdir('.'), // or another iterable, an Observable, a stream
-  worker: new URL('./hash.worker.ts', import.meta.url),
+  worker,
   deadLetters: { next: ({ task, error }) => console.error(`${task}: ${error.message}`) },
 }).subscribe({
   next: ({ file, sha256 }) => console.log(sha256, file),

@@ -1,10 +1,11 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { openNatsPool } from 'rearguard/nats';
+import { type HostsOf, openNatsPool } from 'rearguard/nats';
 
-const pool = openNatsPool<typeof import('./report.worker.js')>({
+const name: HostsOf<typeof import('./report.worker.js')> = 'reports';
+const pool = openNatsPool({
   connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222',
-  name: 'reports',
+  name,
   maxQueue: 100,
   // For all web servers together.
   shared: { concurrency: 20, perKey: { concurrency: 1 }, ids: true },

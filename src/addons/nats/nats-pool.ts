@@ -1,39 +1,14 @@
-import type {
-  OnlyWithSolvers,
-  SolverResult,
-  SolversOf,
-  SolverTask,
-  WithSolver,
-} from '../../base/contract/named-solvers.js';
-import type { OnlyWithFile, ResultOf, TaskOf, WorkerModule } from '../../base/contract/worker-input.js';
+import type { Choice, ResultFor, SolverName, TaskFor } from '../../base/contract/named-solvers.js';
 import { abortedBy } from '../../base/interop/abort-listeners.js';
 import { SharedMissionRun, type StartRun, sourceFor, streamOf, WorkerPool } from '../../pool/extension.js';
 import { connectorOf } from './connector-of.js';
 import { openRemotePool } from './controller/remote-crew.js';
 import { DurableRun } from './durable/durable-run.js';
 import { type CheckedRun, checkNatsPool } from './options/check-nats-options.js';
+import type { Hosts } from './options/hosts-of.js';
 import type { NatsPoolOptions } from './options/nats-options.js';
 import { checkSerializer } from './protocol/check-serializer.js';
 
-// This signature is first, or TypeScript would take the file and the name for the types of task and result.
-/**
- * Runs the tasks of a scheduler on many machines. The next signature describes how.
- *
- * This one is for named solvers. Write the name after the file, because TypeScript cannot infer it
- * there: `natsPool<typeof import('./solve.worker.js'), 'hash'>(…)`.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- * @typeParam N - the name of the solver.
- * @typeParam P - what is emitted: what `processResult` returns, or the result of the solver without it.
- */
-export function natsPool<
-  M extends WorkerModule = never,
-  N extends keyof SolversOf<M> = keyof SolversOf<M>,
-  P = SolverResult<SolversOf<M>[N]>,
->(
-  options: WithSolver<NatsPoolOptions<SolverTask<SolversOf<M>[N]>, SolverResult<SolversOf<M>[N]>, P>, N>,
-  ...only: OnlyWithSolvers<SolversOf<M>>
-): WorkerPool<P>;
 /**
  * Runs the tasks of a scheduler on many machines. It is `workerPool` with hosts (`serveWorkers`) for its crew, and takes the same options, except those of the workers.
  *
@@ -54,8 +29,10 @@ export function natsPool<
  * **Guarantees** every task is executed at least once, whichever process crashes. One controller never delivers a result twice.
  * After a crash of the controller, the next one may deliver the results of the last 50 ms again. When the Observable has completed or errored, no timer or connection that was opened here is left.
  *
- * @typeParam T - task; anything that can be cloned.
+ * @typeParam T - task; anything that can be cloned. Like all type parameters, it is inferred: give `name` its types with `HostsOf`.
  * @typeParam R - result.
+ * @typeParam S - the named solvers of the hosts.
+ * @typeParam N - the option `solver`.
  * @typeParam P - emitted value: the return value of `processResult`, or `R` without it.
  * @param options - the scheduler, the server, and the settings of the run.
  * @returns an Observable like that of `workerPool`: all subscribers share one run. It completes when the scheduler has finished, the outcome of every task was delivered and every host has let go of the run.
@@ -65,32 +42,14 @@ export function natsPool<
  * @example
  * {@includeCode ../../../examples/many-machines/divisors.ts}
  */
-export function natsPool<T, R, P = R>(options: NatsPoolOptions<T, R, P>): WorkerPool<NoInfer<P>>;
-/**
- * Runs the tasks of a scheduler on many machines, with the types of task and result taken from the worker file. Otherwise it works like the other signature.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- * @typeParam P - emitted value: the return value of `processResult`, or the result of the worker without it.
- * @param only - nothing; see `OnlyWithFile`.
- */
-export function natsPool<M extends WorkerModule = never, P = ResultOf<M>>(
-  options: NatsPoolOptions<TaskOf<M>, ResultOf<M>, P>,
-  ...only: OnlyWithFile<M, P>
-): WorkerPool<P>;
-/**
- * As above, for a `processResult` that returns another type than the worker, if you do not write that type. The results
- * are then `unknown`.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- */
-export function natsPool<M extends WorkerModule = never>(
-  options: NatsPoolOptions<TaskOf<M>, ResultOf<M>, unknown> & { readonly processResult: NonNullable<unknown> },
-  ...only: OnlyWithFile<M>
-): WorkerPool<unknown>;
-export function natsPool(given: unknown): WorkerPool<unknown> {
+export function natsPool<T, R, S = unknown, N extends string | undefined = undefined, P = ResultFor<R, S, N>>(
+  options: NatsPoolOptions<[SolverName<S>] extends [never] ? T : TaskFor<T, S, N>, ResultFor<R, S, N>, P> & {
+    readonly name: Hosts<T, R, S>;
+  } & Choice<S, N>,
+): WorkerPool<NoInfer<P>> {
   checkSerializer();
-  const options = checkNatsPool(given as NatsPoolOptions<unknown, unknown>);
-  return poolOf(options, options.journal ? unstoredRuns : storedRuns);
+  const checked = checkNatsPool(options as NatsPoolOptions<unknown, unknown>);
+  return poolOf(checked, checked.journal ? unstoredRuns : storedRuns) as WorkerPool<P>;
 }
 
 /** Like `natsPool`, but stores nothing on the server, even without a journal. */

@@ -1,9 +1,8 @@
-import type { OnlyWithSolvers, SolversOf } from '../../base/contract/named-solvers.js';
-import type { OnlyWithFile, ResultOf, TaskOf, WorkerModule } from '../../base/contract/worker-input.js';
-import { checkTaskOptions, type NamedPool, Pool, streams } from '../../pool/extension.js';
+import { checkTaskOptions, Pool, streams } from '../../pool/extension.js';
 import { connectorOf } from './connector-of.js';
 import { openRemotePool } from './controller/remote-crew.js';
 import { checkOpenNatsPool } from './options/check-nats-options.js';
+import type { Hosts } from './options/hosts-of.js';
 import type { OpenNatsPoolOptions } from './options/nats-options.js';
 import { checkSerializer } from './protocol/check-serializer.js';
 
@@ -14,32 +13,16 @@ import { checkSerializer } from './protocol/check-serializer.js';
  * No task is stored on the server. Tasks survive the loss of a host and a restart of the server. If this process dies, the hosts abort its tasks after `ackWait`.
  * Tasks wait while there is no host, or none can start a worker. `resize` throws: each host has its own size. The connection keeps the process alive until the pool is closed.
  *
- * @typeParam T - task; anything that can be cloned, except shared memory.
+ * @typeParam T - task; anything that can be cloned, except shared memory. Like all type parameters, it is inferred: give `name` its types with `HostsOf`.
  * @typeParam R - result.
+ * @typeParam S - the named solvers of the hosts.
  * @returns the pool, which is still connecting. If it cannot, its calls and streams fail with a `ConnectionError`. In `quorum$` and `status$` each member is a host.
  * @throws OptionError: an option is missing, unknown or wrong; nothing was started.
  */
-export function openNatsPool<T, R>(options: OpenNatsPoolOptions<NoInfer<T>>): Pool<T, R>;
-/**
- * As above, with the types of task and result taken from the worker file.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- */
-export function openNatsPool<M extends WorkerModule = never>(
-  options: OpenNatsPoolOptions<TaskOf<M>>,
-  ...only: OnlyWithFile<M>
-): Pool<TaskOf<M>, ResultOf<M>>;
-/**
- * As above, for a worker file with named solvers.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- */
-export function openNatsPool<M extends WorkerModule = never>(
-  options: OpenNatsPoolOptions,
-  ...only: OnlyWithSolvers<SolversOf<M>>
-): NamedPool<SolversOf<M>>;
-export function openNatsPool(given: unknown): unknown {
+export function openNatsPool<T, R, S = unknown>(
+  options: OpenNatsPoolOptions<NoInfer<T>> & { readonly name: Hosts<T, R, S> },
+): Pool<T, R, S> {
   checkSerializer();
-  const options = checkOpenNatsPool(given);
-  return new Pool(openRemotePool(options, connectorOf(options.connection)), streams(options), checkTaskOptions);
+  const checked = checkOpenNatsPool(options);
+  return new Pool(openRemotePool(checked, connectorOf(checked.connection)), streams(checked), checkTaskOptions);
 }

@@ -24,7 +24,7 @@ import { checkSerializer } from './protocol/check-serializer.js';
  * @example
  * {@includeCode ../../../examples/many-machines/host.ts}
  */
-export function serveWorkers<T, R>(given: ServeWorkersOptions<T, R>): WorkerHost {
+export function serveWorkers<T, R, S = unknown>(given: ServeWorkersOptions<T, R, S>): WorkerHost {
   checkSerializer();
   const options = checkHost(given, { size: defaultSize() }, workerProtocols);
   const connector = connectorOf(options.connection);

@@ -23,36 +23,23 @@ export interface InlineWorkerOptions {
  * same way in every run. The solvers of a lost worker cannot be stopped as a thread can. What they wait for continues,
  * but no solver is called any more, and their results are ignored.
  *
- * @param solve - solves one task.
+ * @typeParam S - the type of `solve`.
+ * @param solve - solves one task. Or several such functions by their names, as in `exposeSolvers`.
  * @param hooks - `setup`, `onBroadcast` and `teardown`, as in `exposeSolver`.
  * @param options - faults to inject.
  * @returns the worker, to be given as the `worker` of a pool.
- * @throws OptionError: a hook or an option is unknown or invalid, such as a fault of an unknown kind.
+ * @throws OptionError: a hook or an option is unknown or invalid, such as a fault of an unknown kind. TypeError: there is
+ * no named solver, one is not a function, or a name cannot be used.
  * @example
  * {@includeCode ../../../docs/snippets/guides/testing.ts}
  */
-export function inlineWorker<T, R>(
-  solve: Solve<T, R>,
-  hooks?: SolverHooks,
-  options?: InlineWorkerOptions,
-): SolverModule<T, R>;
-/**
- * As above, for named solvers; see `exposeSolvers`.
- *
- * @typeParam S - the solvers by their names.
- * @throws TypeError: there is no solver, one is not a function, or a name cannot be used.
- */
-export function inlineWorker<S extends Solvers>(
-  solvers: S,
-  hooks?: SolverHooks,
-  options?: InlineWorkerOptions,
-): SolversModule<S>;
-export function inlineWorker(
-  solve: Solve<unknown, unknown> | Solvers,
+export function inlineWorker<T, R, S extends Solvers | CallableFunction = never>(
+  solve: Solve<T, R> | Solvers | S,
   hooks: SolverHooks = {},
   options?: InlineWorkerOptions,
-): unknown {
-  return runInline(typeof solve === 'object' ? selectSolver('inlineWorker', solve, hooks) : { solve, hooks }, options);
+): [S] extends [CallableFunction] ? SolverModule<T, R> : SolversModule<S> {
+  const module = typeof solve === 'object' ? selectSolver('inlineWorker', solve as Solvers, hooks) : { solve, hooks };
+  return runInline(module, options) as never;
 }
 
 /**

@@ -1,8 +1,9 @@
 import type { TaskError, TaskTimeoutError, WorkerLostError } from '../errors/error-classes.js';
 import type { LogLine } from './log-line.js';
 
+// No interface, so that the declarations of a user's code can spell it out.
 /** Facts about a settled task. */
-export interface OutcomeFacts<T> {
+type OutcomeFacts<T> = {
   readonly task: T;
   /** Position in which the task was pulled from its scheduler, from 0. A child task has the index of its parent. -1: it was dropped before it entered the queue. */
   readonly index: number;
@@ -14,7 +15,7 @@ export interface OutcomeFacts<T> {
   readonly queuedMs: number;
   /** Running time of the last attempt in milliseconds, measured in the worker; 0 if the task was cancelled. */
   readonly ranMs: number;
-}
+};
 
 /** The final outcome of a task. Check `status`, not `value`: any value is a valid result, including `undefined`. */
 export type Outcome<T, R> =

@@ -2,6 +2,7 @@ import type { NextObserver } from 'rxjs';
 import type { QueuePolicy } from '../queue-policy.js';
 import type { WindowOptions } from './batch-solver.js';
 import type { Journal } from './journal.js';
+import type { Choice, Given, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
 import type { DeadLetter, Outcome } from './outcome.js';
 import type { Scheduler } from './scheduler.js';
 import type { Overflow } from './source.js';
@@ -368,8 +369,15 @@ export interface OpenPoolOptions<T = unknown> extends PoolOptions<T> {
 /** What happens when a task has to run again after it has delivered some of its results. See `SolveOptions.rerun`. */
 export type Rerun = 'skip' | 'repeat' | 'fail';
 
-/** Options of one stream of tasks. An option that is `undefined` has its default. */
-export interface SolveOptions<T, R, P = R> {
+/**
+ * Options of one stream of tasks. An option that is `undefined` has its default.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ * @typeParam P - what `processResult` returns.
+ * @typeParam U - what `payload` returns.
+ */
+export interface SolveOptions<T, R, P = R, U = T> {
   /**
    * Name of the solver of these tasks and their child tasks. Required if the worker file calls `exposeSolvers`, refused
    * otherwise. If it is missing or unknown, no task runs, and the stream errors with an `OptionError`: at once, or when
@@ -415,7 +423,7 @@ export interface SolveOptions<T, R, P = R> {
    * retry. A solver that enqueues child tasks errors the stream. Refused by `natsPool`. Default: the whole task
    * travels.
    */
-  payload?(task: T): unknown;
+  payload?(task: T): U;
   /**
    * Maximum number of calls of `processResult` that run at the same time, a whole number from 1. It applies likewise to
    * `deadLetters`, and to `onOutcome` unless `ordered` is set. Calls start in the order in which the outcomes arrive. Results are emitted as
@@ -622,26 +630,27 @@ export interface SolveOptions<T, R, P = R> {
   id?(task: T): string;
 }
 
-/**
- * Options of a stream whose tasks are not what the solver takes, such as the messages of a broker.
- *
- * @typeParam M - what the scheduler gives.
- * @typeParam T - what the solver takes.
- */
-export interface PayloadOptions<M, T, R, P = R> extends SolveOptions<M, R, P> {
-  /** See `SolveOptions.payload`. */
-  payload(task: M): T;
-}
+/** `SolveOptions` for the solver that the option `solver` names. The type parameters are those of `Pool.solve`. */
+export type StreamOptions<T, R, S, N, P, M, K extends PropertyKey, A = false> = SolveOptions<
+  Scheduled<M, TaskFor<T, S, N, A>, K>,
+  ResultFor<R, S, N>,
+  P,
+  TaskFor<T, S, N, A>
+> &
+  Choice<S, N> &
+  Given<K>;
 
 /** Options of `workerPool`: where the tasks come from, what solves them, and how. */
-export interface WorkerPoolOptions<T, R, P = R> extends PoolOptions<T>, SolveOptions<T, R, P> {
+export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerInput<U, R>>
+  extends PoolOptions<U>,
+    SolveOptions<T, R, P, U> {
   /**
    * Where the tasks come from: an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
    * `fromThread(…)`, or a function that makes one of these for each run.
    */
   readonly scheduler: Scheduler<T>;
   /** What solves the tasks; see `WorkerInput`. */
-  readonly worker: WorkerInput<T, R>;
+  readonly worker: W;
 }
 
 /**

@@ -17,16 +17,23 @@ export interface DemandScheduler<T> {
   readonly fromDemand: (demand$: Observable<number>) => Observable<T>;
 }
 
+/**
+ * No value has this type. TypeScript explains a mismatch by the member of a union that shares the most property names
+ * with the value, and this one shares all. Without it, a generator of other tasks takes ten lines about iterators.
+ */
+type TasksOfTheWorker<T> = 'a scheduler of the tasks that the worker takes' & { readonly [name: PropertyKey]: T };
+
 /** One stream of tasks. A Node `Readable` is included, as it is an `AsyncIterable`. */
 export type TaskSource<T> =
-  // TypeScript explains a mismatch by the last of these, so the most common one is last.
   | ThreadScheduler<T>
   | DemandScheduler<T>
   | InteropObservable<T>
-  | Observable<T>
+  | (Observable<T> & object)
   | ReadableStreamLike<T>
   | AsyncIterable<T>
-  | Iterable<T>;
+  | Iterable<T>
+  | T[]
+  | TasksOfTheWorker<NoInfer<T>>;
 
 /**
  * Where tasks come from: a stream of tasks, or a function that makes a new stream for every run. `from` is the number of

@@ -115,6 +115,10 @@ export interface SolverModule<T, R> {
   readonly hooks: SolverHooks;
   /** @internal */
   readonly offer?: SolverOffer | undefined;
-  /** Exists only as a type, never at run time. */
+  /**
+   * Exists only as a type.
+   *
+   * @hidden
+   */
   readonly [types]?: (task: T) => R;
 }

@@ -1,109 +1,121 @@
 import type { BatchSolverModule } from './batch-solver.js';
-import type { SolversModule, SolversOf } from './named-solvers.js';
+import type { NotSpread, PlainResult, SolversModule } from './named-solvers.js';
 import type { Solve, SolverModule } from './solver.js';
+import type { SchedulerModule, ThreadInput } from './thread-scheduler.js';
 
-/** The module type of a worker file. One of its exports must be what `exposeSolver` returned. */
-export type WorkerModule = { readonly [name: string]: unknown };
-
-/** The solvers among the exports of a worker file. */
-export type SolverOf<M> = Extract<M[keyof M], SolverModule<never, unknown> | { readonly solveBatch: unknown }>;
-
-/** Type of the tasks that a worker file solves. */
-export type TaskOf<M> = [SolverOf<M>] extends [never]
-  ? never
-  : SolverOf<M> extends SolverModule<infer T, unknown>
-    ? T
-    : SolverOf<M> extends BatchSolverModule<infer T, infer _R>
-      ? T
-      : never;
-
-/** Type of the results that a worker file gives. */
-export type ResultOf<M> = [SolverOf<M>] extends [never]
-  ? never
-  : SolverOf<M> extends SolverModule<never, infer R>
-    ? R
-    : SolverOf<M> extends BatchSolverModule<infer _T, infer R>
-      ? R
-      : never;
-
-/**
- * Type of `worker` if the worker file exports no solver. No value has this type: export what `exposeSolver` returned.
- */
-export interface NoSolver {
-  readonly 'an export that is what exposeSolver returned': never;
-}
-
-/**
- * Type of a worker that is started from a worker file. Give it to the URL, and everything that uses the URL knows the
- * types of task and result: `const worker: WorkerOf<typeof import('./solve.worker.js')> = new URL('./solve.worker.js',
- * import.meta.url)`.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- */
-export type WorkerOf<M> = [SolverOf<M>] extends [never]
-  ? [SolversOf<M>] extends [never]
-    ? NoSolver
-    : NamedWorker<SolversOf<M>>
-  : WorkerInput<TaskOf<M>, ResultOf<M>>;
-
-/**
- * Type of a parameter that you never pass. It reserves a signature for calls with the types of a worker file. TypeScript
- * compares all other calls with the other signature alone, and so reports a wrong option at that option.
- */
-export type OnlyWithFile<M, P = never> = [M] extends [never]
-  ? [file: never]
-  : [SolverOf<M>, P] extends [never, infer Q]
-    ? [Q, SolversOf<M>] extends [never, never]
-      ? []
-      : [file: never]
-    : [];
-
-/** The part that a `Worker` of `node:worker_threads` and one of the browser have in common. */
-export interface WorkerLike {
-  /** Sends a message. */
-  postMessage(data: unknown): void;
-}
-
-declare const solves: unique symbol;
-
-/** Carries the types of task and result on the URL or the factory of a worker. */
-export interface SolvesAs<T, R> {
-  /**
-   * Exists only as a type, never at run time. `R` is also a parameter, because TypeScript 7 otherwise infers from a
-   * factory that the worker itself is the result.
-   */
-  readonly [solves]?: (task: T, result: R) => R;
-}
-
+// The parts of `WorkerInput` have no names: the declarations of a user's code must be able to spell each of them out.
 /**
  * What solves the tasks. One of:
- * - the URL of a worker file that calls `exposeSolver`: `new URL('./solve.worker.js', import.meta.url)`;
+ * - the URL of a worker file: `new URL('./solve.worker.js', import.meta.url)`;
  * - a function without parameters that makes a worker, in the form that bundlers understand: `() => new Worker(new
  *   URL('./solve.worker.js', import.meta.url), { type: 'module' })`;
- * - for tests, a solver that runs on the current thread: what `exposeSolver` or `inlineWorker` returned, or a function
- *   with parameters. The first such function in a process causes a warning, because you may have expected it to run in
- *   a thread.
+ * - for tests, a solver that runs on the current thread: what `exposeSolver`, `exposeSolvers` or `inlineWorker` returned,
+ *   or a function with parameters. The first such function in a process causes a warning, because you may have expected
+ *   it to run in a thread.
+ *
+ * `WorkerOf` takes the types from the worker file. Write them yourself for a file that has none: `const worker:
+ * WorkerInput<string, number> = new URL(…)`.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ * @typeParam S - the named solvers, such as `{ hash(file: string): string }`. If there is no other, `T` and `R` are `never`.
  */
-export type WorkerInput<T, R> =
-  | (URL & SolvesAs<T, R>)
-  | ((() => WorkerLike) & SolvesAs<T, R>)
+export type WorkerInput<T, R, S = unknown> =
+  | ((URL | (() => { postMessage(data: unknown): void }) | SolversModule<S>) & {
+      /**
+       * Exists only as a type. `R` is also a parameter, or TypeScript 7 infers from a factory that the worker is the result.
+       *
+       * @hidden
+       */
+      readonly '~types'?: (task: T, result: R) => [R, S];
+    })
   | Solve<T, R>
   | BatchSolverModule<T, R>
   | SolverModule<T, R>;
 
-/** Carries the types of named solvers on the URL or the factory of a worker. */
-export interface HasSolvers<S> {
-  /** Exists only as a type, never at run time. */
-  readonly [solves]?: SolversModule<S>;
-}
-
 /**
- * Like `WorkerInput`, for named solvers: the URL of a file that calls `exposeSolvers`, a function without parameters
- * that makes such a worker, or, for tests, what `exposeSolvers` or `inlineWorker` returned.
+ * The type of a worker, taken from its file. Give it to the URL or the factory, and everything that uses the worker knows
+ * the types of tasks and results: `const worker: WorkerOf<typeof import('./solve.worker.js')> = new
+ * URL('./solve.worker.js', import.meta.url)`.
  *
- * @typeParam S - the solvers by their names.
+ * | the file | `M` |
+ * |---|---|
+ * | exports what `exposeSolver`, `exposeSolvers`, `exposeBatchSolver` or `exposeScheduler` returned | `typeof import('./file.js')` |
+ * | exports functions, or a promise of one | `typeof import('./file.js')` |
+ * | calls `expose` of threads.js | the type of the function or the object that it exposes |
+ *
+ * The task of a plain function is its first parameter. With the option `spread`, it is the tuple of all parameters.
+ *
+ * @typeParam M - the type of the file, or of what it exposes.
  */
-export type NamedWorker<S> = ((URL | CallableFunction) & HasSolvers<S>) | SolversModule<S>;
+export type WorkerOf<M> = unknown extends M
+  ? WorkerInput<unknown, unknown>
+  : [Exported<M, SchedulerModule<unknown, never>>] extends [never]
+    ? SolverOf<M>
+    : Exported<M, SchedulerModule<unknown, never>> extends SchedulerModule<infer T, infer D>
+      ? ThreadInput<T, D> &
+          ([Exported<M, OwnSolver>] extends [never]
+            ? { readonly '~types'?: 'it has a scheduler, but no solver' }
+            : SolverOf<M>)
+      : never;
 
-/** The named solvers whose types the worker `W` carries; `never` if it carries none. */
-export type SolversOfWorker<W> = W extends NamedWorker<infer S> ? (unknown extends S ? never : S) : never;
+type OwnSolver = SolverModule<never, unknown> | SolversModule<unknown> | { readonly solveBatch: unknown };
+type Callable = (...args: never) => unknown;
+
+/** Those exports of a file that are of a kind. In CommonJS, that may be the module itself. */
+type Exported<M, Kind> = Extract<M | { [N in keyof M]: unknown extends M[N] ? never : M[N] }[keyof M], Kind>;
+
+type SolverOf<M, Own = Exported<M, OwnSolver>> = [Own] extends [never]
+  ? PlainWorker<Functions<Awaited<M>>>
+  : [Own] extends [SolversModule<infer S>]
+    ? WorkerInput<never, never, S>
+    : [Own] extends [BatchSolverModule<infer T, infer R>]
+      ? WorkerInput<T, R>
+      : [Own] extends [SolverModule<infer T, infer R>]
+        ? WorkerInput<T, R>
+        : never;
+
+/** The default export of a module. One that was compiled to CommonJS has it twice. */
+type Default<M> = M extends { readonly default: infer D } ? Awaited<D> : unknown;
+
+/** The members of a module or of its default export that are functions, or promises of one. */
+type Members<M> = M extends
+  | readonly unknown[]
+  | ReadonlyMap<unknown, unknown>
+  | ReadonlySet<unknown>
+  | string
+  | number
+  | boolean
+  ? unknown
+  : {
+      [N in keyof M as unknown extends M[N]
+        ? never
+        : Awaited<M[N]> extends Callable
+          ? Exclude<N & string, 'default'>
+          : never]: Awaited<M[N]>;
+    };
+
+/** The first of these that is a function needs no name. It gets `''`, which no solver may be called. */
+type Unnamed<List> = List extends [infer First, ...infer Rest]
+  ? First extends Callable
+    ? { '': First }
+    : Unnamed<Rest>
+  : unknown;
+
+/** The functions of a plain module by their names. */
+type Functions<M> = Members<M> &
+  Members<Default<M>> &
+  Members<Default<Default<M>>> &
+  Unnamed<[Default<Default<M>>, Default<M>, M]>;
+
+type PlainWorker<F> = [keyof F] extends [never]
+  ? 'the worker file must export a function, or what exposeSolver returned'
+  : WorkerInput<
+      F extends { '': (...args: infer A) => unknown } ? NotSpread<A> : never,
+      F extends { '': (...args: never) => infer R } ? PlainResult<R> : never,
+      {
+        [N in keyof F & string]: F[N] extends (...args: infer A) => infer R
+          ? { args: A; result: PlainResult<R> }
+          : never;
+      }
+    >;

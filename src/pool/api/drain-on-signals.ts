@@ -7,7 +7,6 @@ import { checkAll, milliseconds, need, or, type Rules } from '../../platform/opt
 import type { Signals } from '../../platform/platform-types.js';
 import { type EarlyEnd, withCause } from '../../quorum/early-end.js';
 import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
-import type { NamedPool } from './named-pool.js';
 import type { Pool } from './pool.js';
 import type { WorkerPool } from './worker-pool-observable.js';
 
@@ -71,8 +70,8 @@ type Waiting = 'cancel' | 'finish';
  * @example
  * {@includeCode ../../../docs/snippets/guides/shutdown.ts}
  */
-export function drainOnSignals<T, R, S = never>(
-  pool: Pool<T, R> | WorkerPool<R> | NamedPool<S>,
+export function drainOnSignals<T, R, S = unknown>(
+  pool: Pool<T, R, S> | WorkerPool<R>,
   options?: DrainOnSignalsOptions,
 ): () => void {
   if (!(Object(pool).shared ?? Object(pool).core)) {

@@ -1,23 +1,22 @@
 import { defaultSize, workerProtocols } from '#platform';
-import type { OnlyWithSolvers, SolversOf } from '../../base/contract/named-solvers.js';
+import type { DefaultTask, NeedsSpread, OpenSolvers } from '../../base/contract/named-solvers.js';
 import type { OpenPoolOptions } from '../../base/contract/pool-options.js';
-import type {
-  NamedWorker,
-  OnlyWithFile,
-  ResultOf,
-  SolversOfWorker,
-  TaskOf,
-  WorkerInput,
-  WorkerModule,
-  WorkerOf,
-} from '../../base/contract/worker-input.js';
+import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { clockOf, openLinks } from '../open-workers.js';
 import { checkOpenPoolOptions, checkTaskOptions, checkWorker } from '../options/check-options.js';
 import { streams } from '../streams/result-streams.js';
 import { createPool } from '../topology.js';
-import type { NamedPool } from './named-pool.js';
 import { Pool } from './pool.js';
 import { reuse } from './shared-pool-hook.js';
+
+/** Refuses a worker that could solve nothing without the option `spread`. */
+type Openable<S, A> = [A] extends [true]
+  ? unknown
+  : [keyof S] extends [never]
+    ? unknown
+    : S[keyof S] extends { args: [unknown, unknown, ...unknown[]] }
+      ? NeedsSpread
+      : unknown;
 
 /**
  * Opens a pool that lives as long as the application. Use `run` for single tasks and `solve` or `outcomes` for streams
@@ -26,8 +25,10 @@ import { reuse } from './shared-pool-hook.js';
  * The workers start at once. While they are ready and idle, they do not keep the process alive. A program that forgets
  * to call `close` therefore still ends, but its `teardown` hooks do not run.
  *
- * @typeParam T - task.
+ * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
  * @typeParam R - result.
+ * @typeParam S - the named solvers of the worker.
+ * @typeParam A - the option `spread`.
  * @param worker - what solves the tasks: a URL, a factory or a solver; see `WorkerInput`.
  * @param options - options of the pool.
  * @returns the pool. It accepts tasks at once, before its workers are ready.
@@ -36,46 +37,20 @@ import { reuse } from './shared-pool-hook.js';
  * @example
  * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
  */
-export function openPool<T, R>(worker: WorkerInput<T, R>, options?: OpenPoolOptions<NoInfer<T>>): Pool<T, R>;
-/**
- * Opens a pool, with the types of task and result taken from the worker file. Otherwise it works like the other
- * signature.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- * @param only - nothing; see `OnlyWithFile`.
- */
-export function openPool<M extends WorkerModule = never>(
-  worker: WorkerOf<M>,
-  options?: OpenPoolOptions<TaskOf<M>>,
-  ...only: OnlyWithFile<M>
-): Pool<TaskOf<M>, ResultOf<M>>;
-/**
- * Opens a pool for a worker file with named solvers; see `exposeSolvers`.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- */
-export function openPool<M extends WorkerModule = never>(
-  worker: NamedWorker<SolversOf<M>>,
-  options?: OpenPoolOptions,
-  ...only: OnlyWithSolvers<SolversOf<M>>
-): NamedPool<SolversOf<M>>;
-/**
- * As above, for a worker that carries the types of its solvers; see `WorkerOf`.
- *
- * @typeParam W - the worker.
- */
-export function openPool<W extends NamedWorker<unknown> = never>(
-  worker: W,
-  options?: OpenPoolOptions,
-  ...only: OnlyWithSolvers<SolversOfWorker<W>>
-): NamedPool<SolversOfWorker<W>>;
-export function openPool<T, R>(worker: unknown, given?: OpenPoolOptions): unknown {
+export function openPool<T, R, S = unknown, A extends boolean | undefined = boolean>(
+  worker: unknown extends Openable<S, A> ? WorkerInput<T, R, S> : Openable<S, A>,
+  options?: OpenPoolOptions<NoInfer<DefaultTask<T, S, A>>> & { readonly spread?: A },
+): Pool<DefaultTask<T, S, A>, R, OpenSolvers<S, A>> {
+  return openAny(worker, options);
+}
+
+function openAny<T, R, S>(worker: unknown, given: unknown): Pool<T, R, S> {
   const checked = checkWorker<T, R>(worker, workerProtocols);
-  const options = checkOpenPoolOptions(given, { size: defaultSize() });
-  const open = (): Pool<T, R> =>
-    new Pool<T, R>(
+  const options = checkOpenPoolOptions(given as OpenPoolOptions | undefined, { size: defaultSize() });
+  const open = (): Pool<T, R, S> =>
+    new Pool(
       createPool(options, openLinks(checked, options), clockOf(checked)),
-      streams<T, R>({ ...options, worker: checked }),
+      streams({ ...options, worker: checked }),
       checkTaskOptions,
     );
   return reuse.pool?.({ worker: checked, options }, open) ?? open();

@@ -3,16 +3,17 @@
 import { lastValueFrom, type Observable, toArray } from 'rxjs';
 import { captureContext } from '#platform';
 import type { LogLine } from '../../base/contract/log-line.js';
+import type {
+  Choice,
+  ResultFor,
+  Scheduled,
+  SolverResult,
+  SolverTask,
+  TaskFor,
+} from '../../base/contract/named-solvers.js';
 import type { Outcome } from '../../base/contract/outcome.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
-import type {
-  PayloadOptions,
-  PoolOptions,
-  Rate,
-  Retry,
-  SolveOptions,
-  TaskOptions,
-} from '../../base/contract/pool-options.js';
+import type { PoolOptions, Rate, Retry, StreamOptions, TaskOptions } from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
@@ -44,33 +45,18 @@ const PROFILE_RULES: Rules<{ readonly ms: number; readonly worker?: number | und
 };
 
 /** The options of a call once they are checked, which spells `retry` out. */
-type CallOptions<T> = Omit<TaskOptions<T>, 'retry'> & { readonly retry?: Retry<T> | undefined };
+type CallOptions = Omit<TaskOptions, 'retry'> & { readonly retry?: Retry<unknown> | undefined };
 
-const NO_OPTIONS: CallOptions<unknown> = /* @__PURE__ */ bareObject();
-
-declare const crew: unique symbol;
-
-/**
- * Marks an open pool for `solveWith`: its crew has started, so it takes no more options of a crew.
- *
- * @typeParam C - the options of a crew that it still takes.
- */
-export interface HasCrew<C> {
-  /** Exists only as a type, never at run time. */
-  readonly [crew]?: (options: C) => void;
-}
-
-// biome-ignore lint/correctness/noUnusedVariables: merged with the class, so the type parameters have to be the same
-export interface Pool<T, R> extends HasCrew<unknown> {}
+const NO_OPTIONS: CallOptions = /* @__PURE__ */ bareObject();
 
 /**
  * A pool that lives as long as the application. Made by `openPool`.
  *
  * @typeParam T - task.
  * @typeParam R - result.
+ * @typeParam S - the named solvers, such as `{ hash(file: string): string }`. If there is no other, `T` and `R` are `never`.
  */
-// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the property of HasCrew exists only as a type
-export class Pool<T, R> implements AsyncDisposable {
+export class Pool<T, R, S = unknown> implements AsyncDisposable {
   /**
    * Emits the current status on subscription, then a new one while it changes: at most ten per second, and at once when
    * the phase changes. Never completes.
@@ -92,11 +78,11 @@ export class Pool<T, R> implements AsyncDisposable {
   /** @internal */
   readonly core: PoolCore;
   private byName: object | undefined;
-  private readonly streams: Streams<T, R>;
-  private readonly check: (options: TaskOptions<T> | undefined) => CallOptions<T>;
+  private readonly streams: Streams;
+  private readonly check: (options: TaskOptions | undefined) => CallOptions;
 
   /** @internal */
-  constructor(core: PoolCore, streams: Streams<T, R>, check: (options: TaskOptions<T> | undefined) => CallOptions<T>) {
+  constructor(core: PoolCore, streams: Streams, check: (options: TaskOptions | undefined) => CallOptions) {
     this.core = core;
     this.streams = streams;
     this.check = check;
@@ -120,13 +106,23 @@ export class Pool<T, R> implements AsyncDisposable {
   }
 
   /**
-   * See `NamedPool.call`.
+   * One method for each named solver: `pool.call.hash(task, options)` is `pool.run(task, { ...options, solver: 'hash' })`,
+   * with the same backpressure, cancellation and errors.
    *
-   * @internal
+   * The calls of each solver wait in a queue of their own. Solvers with waiting calls get equal shares of the workers'
+   * time. `maxQueue` counts all calls together.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/named-solvers.ts}
    */
-  get call(): object {
-    this.byName ??= callsByName((task, options) => this.run(task as T, options));
-    return this.byName;
+  get call(): {
+    readonly [N in keyof S]: (
+      task: SolverTask<S[N]>,
+      options?: Omit<TaskOptions<SolverTask<S[N]>>, 'solver'>,
+    ) => Promise<SolverResult<S[N]>>;
+  } {
+    this.byName ??= callsByName((task, options) => this.run(task as never, options));
+    return this.byName as never;
   }
 
   /** Number of workers at this moment, including those that are starting. */
@@ -189,6 +185,7 @@ export class Pool<T, R> implements AsyncDisposable {
    * **Cancellation** Through `options.signal`. A waiting task is dropped. For a running task,
    * `context.signal` is aborted and its result is ignored.
    *
+   * @typeParam N - the option `solver`.
    * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
    * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
    * @param options - cancellation, transfer, time limit, retries, key, affinity, id, priority, delay, label and progress.
@@ -206,9 +203,12 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
    */
-  run(task: T, options?: TaskOptions<T>): Promise<R> {
-    return new Promise<R>((resolve, reject) => {
-      const checked = options === undefined ? NO_OPTIONS : this.check(options);
+  run<N extends string | undefined = undefined>(
+    task: TaskFor<T, S, N>,
+    options?: TaskOptions<TaskFor<T, S, N>> & Choice<S, N>,
+  ): Promise<ResultFor<R, S, N>> {
+    return new Promise((resolve, reject) => {
+      const checked = options === undefined ? NO_OPTIONS : this.check(options as TaskOptions);
       const { solver, signal, transfer, timeout, retry, maxAttempts, delay, on, onProgress } = checked;
       const inContext = (retry ?? onProgress) && captureContext();
       this.core.call(task, {
@@ -249,6 +249,10 @@ export class Pool<T, R> implements AsyncDisposable {
    * **Cancellation** Unsubscribing, or aborting `options.signal`, closes the scheduler, drops waiting tasks and aborts
    * running ones. The pool stays open.
    *
+   * @typeParam N - the option `solver`. Like all type parameters, it is inferred.
+   * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
+   * @typeParam M - what the scheduler gives, with the option `payload`.
+   * @typeParam K - the names of the options that are given.
    * @param scheduler - where the tasks come from.
    * @param options - options of this stream.
    * @returns a cold Observable of results, in the order in which the tasks finish unless `ordered` is set. It completes
@@ -260,10 +264,10 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/divisors.ts}
    */
-  solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): PausableObservable<NoInfer<P>>;
-  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
-  solve<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): PausableObservable<NoInfer<P>>;
-  solve<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): PausableObservable<NoInfer<P>> {
+  solve<N extends string | undefined = undefined, P = ResultFor<R, S, N>, M = unknown, K extends PropertyKey = never>(
+    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
+    options?: StreamOptions<T, R, S, N, P, M, K>,
+  ): PausableObservable<NoInfer<P>> {
     return this.streams.values(this.core, scheduler, options);
   }
 
@@ -283,10 +287,10 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/outcomes.ts}
    */
-  outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): PausableObservable<Outcome<T, R>>;
-  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
-  outcomes<M>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R>): PausableObservable<Outcome<M, R>>;
-  outcomes(scheduler: Scheduler<T>, options?: SolveOptions<T, R>): PausableObservable<Outcome<T, R>> {
+  outcomes<N extends string | undefined = undefined, M = unknown, K extends PropertyKey = never>(
+    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
+    options?: StreamOptions<T, R, S, N, ResultFor<R, S, N>, M, K>,
+  ): PausableObservable<Outcome<Scheduled<M, TaskFor<T, S, N>, K>, ResultFor<R, S, N>>> {
     return this.streams.outcomes(this.core, scheduler, options);
   }
 
@@ -311,10 +315,10 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/for-await.ts}
    */
-  iterate<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): AsyncIterableIterator<NoInfer<P>>;
-  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
-  iterate<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): AsyncIterableIterator<NoInfer<P>>;
-  iterate<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): AsyncIterableIterator<NoInfer<P>> {
+  iterate<N extends string | undefined = undefined, P = ResultFor<R, S, N>, M = unknown, K extends PropertyKey = never>(
+    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
+    options?: StreamOptions<T, R, S, N, P, M, K>,
+  ): AsyncIterableIterator<NoInfer<P>> {
     return this.streams.iteration(this.core, scheduler, options);
   }
 
@@ -336,10 +340,15 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/map.ts}
    */
-  map<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Promise<NoInfer<P>[]>;
-  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
-  map<M, P = R>(scheduler: Scheduler<M>, options: PayloadOptions<M, T, R, P>): Promise<NoInfer<P>[]>;
-  async map<P = R>(scheduler: Scheduler<T>, options?: SolveOptions<T, R, P>): Promise<NoInfer<P>[]> {
+  async map<
+    N extends string | undefined = undefined,
+    P = ResultFor<R, S, N>,
+    M = unknown,
+    K extends PropertyKey = never,
+  >(
+    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
+    options?: StreamOptions<T, R, S, N, P, M, K>,
+  ): Promise<NoInfer<P>[]> {
     return lastValueFrom(this.streams.inOrder(this.core, scheduler, options).pipe(toArray()));
   }
 
@@ -361,10 +370,12 @@ export class Pool<T, R> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/web-streams.ts}
    */
-  transform<P = R>(options?: SolveOptions<T, R, P>): TransformStream<T, NoInfer<P>>;
-  /** As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. */
-  transform<M, P = R>(options: PayloadOptions<M, T, R, P>): TransformStream<M, NoInfer<P>>;
-  transform<P = R>(options?: SolveOptions<T, R, P>): TransformStream<T, NoInfer<P>> {
+  transform<
+    N extends string | undefined = undefined,
+    P = ResultFor<R, S, N>,
+    M = unknown,
+    K extends PropertyKey = never,
+  >(options?: StreamOptions<T, R, S, N, P, M, K>): TransformStream<Scheduled<M, TaskFor<T, S, N>, K>, NoInfer<P>> {
     return this.streams.transform(this.core, options);
   }
 

@@ -11,4 +11,4 @@ export interface Recipe {
 /**
  * Set while `sharedPool` runs its function: returns the pool that `openPool` then returns. It is a variable, so that pages without shared pools do not load their code.
  */
-export const reuse: { pool?: (<T, R>(recipe: Recipe, open: () => Pool<T, R>) => Pool<T, R>) | undefined } = {};
+export const reuse: { pool?: (<T, R, S>(recipe: Recipe, open: () => Pool<T, R, S>) => Pool<T, R, S>) | undefined } = {};

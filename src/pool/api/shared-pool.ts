@@ -2,7 +2,6 @@ import { dequal } from 'dequal';
 import { fileVersion, warn } from '#platform';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { OptionError } from '../../base/errors/error-classes.js';
-import type { NamedPool } from './named-pool.js';
 import type { Pool } from './pool.js';
 import { type Recipe, reuse } from './shared-pool-hook.js';
 
@@ -24,6 +23,7 @@ const REGISTRY = Symbol.for('rearguard.sharedPools');
  *
  * @typeParam T - task.
  * @typeParam R - result.
+ * @typeParam S - the named solvers of the pool.
  * @param name - name of the pool, unique in the process. Two places that use the same name share the pool, and should
  * open it in the same way.
  * @param open - opens the pool with `openPool` and returns it. It is called each time, but workers are started only for
@@ -34,14 +34,7 @@ const REGISTRY = Symbol.for('rearguard.sharedPools');
  * @example
  * {@includeCode ../../../docs/snippets/guides/shared-pool.ts}
  */
-export function sharedPool<T, R>(name: string, open: () => Pool<T, R>): Pool<T, R>;
-/**
- * As above, for a pool with named solvers.
- *
- * @typeParam S - the solvers by their names.
- */
-export function sharedPool<S>(name: string, open: () => NamedPool<S>): NamedPool<S>;
-export function sharedPool(name: string, open: () => unknown): unknown {
+export function sharedPool<T, R, S = unknown>(name: string, open: () => Pool<T, R, S>): Pool<T, R, S> {
   if (typeof name !== 'string' || name === '') {
     throw new OptionError('name', name, `name must be the name of a pool: got ${describeValue(name)}`);
   }
@@ -55,7 +48,7 @@ export function sharedPool(name: string, open: () => unknown): unknown {
     shared = isSame ? before : { pool: openNew(), origin };
     return shared.pool as ReturnType<typeof openNew>;
   };
-  let given: unknown;
+  let given: Pool<T, R, S>;
   try {
     given = open();
   } finally {

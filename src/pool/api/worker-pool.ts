@@ -1,22 +1,7 @@
 import { defaultSize, workerProtocols } from '#platform';
-import type {
-  OnlyWithSolvers,
-  SolverResult,
-  SolversOf,
-  SolverTask,
-  WithSolver,
-} from '../../base/contract/named-solvers.js';
-import type { PayloadOptions, PoolOptions, WorkerPoolOptions } from '../../base/contract/pool-options.js';
-import type { Scheduler } from '../../base/contract/scheduler.js';
-import type {
-  NamedWorker,
-  OnlyWithFile,
-  ResultOf,
-  TaskOf,
-  WorkerInput,
-  WorkerModule,
-  WorkerOf,
-} from '../../base/contract/worker-input.js';
+import type { Choice, Given, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
+import type { WorkerPoolOptions } from '../../base/contract/pool-options.js';
+import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { abortedBy } from '../../base/interop/abort-listeners.js';
 import { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
 import { clockOf, openLinks } from '../open-workers.js';
@@ -26,27 +11,6 @@ import { streamOf } from '../streams/feed-request.js';
 import { createPool } from '../topology.js';
 import { WorkerPool } from './worker-pool-observable.js';
 
-// This signature is first, or TypeScript would take the file and the name for the types of task and result.
-/**
- * Solves the tasks of a scheduler on a crew of workers. The next signature describes how.
- *
- * This one is for named solvers. Write the name after the file, because TypeScript cannot infer it
- * there: `workerPool<typeof import('./solve.worker.js'), 'hash'>(…)`.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- * @typeParam N - the name of the solver.
- * @typeParam P - what is emitted: what `processResult` returns, or the result of the solver without it.
- */
-export function workerPool<
-  M extends WorkerModule = never,
-  N extends keyof SolversOf<M> = keyof SolversOf<M>,
-  P = SolverResult<SolversOf<M>[N]>,
->(
-  options: WithSolver<WorkerPoolOptions<SolverTask<SolversOf<M>[N]>, SolverResult<SolversOf<M>[N]>, P>, N> & {
-    readonly worker: NamedWorker<SolversOf<M>>;
-  },
-  ...only: OnlyWithSolvers<SolversOf<M>>
-): WorkerPool<NoInfer<P>>;
 /**
  * Solves the tasks of a scheduler on a crew of workers and returns an Observable of the results. The crew stops when all
  * tasks are settled.
@@ -71,9 +35,14 @@ export function workerPool<
  * **Guarantees** Every pulled task ends as exactly one of done, failed or cancelled. The scheduler's `return()` runs
  * exactly once. When the Observable completes or errors, no thread, timer or listener is left.
  *
- * @typeParam T - task.
+ * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
  * @typeParam R - result.
- * @typeParam P - what is emitted: what `processResult` returns, or `R` without it.
+ * @typeParam S - the named solvers of the worker.
+ * @typeParam N - the option `solver`.
+ * @typeParam A - the option `spread`.
+ * @typeParam K - the names of the options that are given.
+ * @typeParam U - what the worker takes; it differs from `T` with the option `payload`.
+ * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
  * @param options - the scheduler, the worker, and all options of `PoolOptions` and `SolveOptions`.
  * @returns an Observable whose subscribers share one run. The first subscriber starts the crew, later ones receive the
  * results from then on, and the crew stops when the last one unsubscribes.
@@ -94,72 +63,32 @@ export function workerPool<
  * @example
  * {@includeCode ../../../docs/snippets/readme/stream.ts}
  */
-export function workerPool<T, R, P = R>(options: WorkerPoolOptions<T, R, P>): WorkerPool<NoInfer<P>>;
-/**
- * As above, with `payload`: the tasks are of type `M`, and the solver gets a part of each. All types are inferred.
- *
- * @typeParam K - the names of the options. Without `payload`, this signature stays out of the compiler's messages.
- */
-export function workerPool<K extends string, M, T, R, P = R>(
-  options: Record<K, unknown> &
-    PoolOptions<T> &
-    PayloadOptions<M, NoInfer<T>, R, P> & { readonly scheduler: Scheduler<M>; readonly worker: WorkerInput<T, R> },
-  ...only: 'payload' extends K ? [] : [payload: never]
-): WorkerPool<NoInfer<P>>;
-/**
- * Solves the tasks of a scheduler, with the types of task and result taken from the worker file. Otherwise it works like
- * the other signature.
- *
- * If `processResult` returns another type than the worker, write it after the file: `workerPool<typeof
- * import('./solve.worker.js'), string>(…)`. Or let TypeScript infer everything from a worker whose type is `WorkerOf`, as
- * in the example.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- * @typeParam P - what is emitted: what `processResult` returns, or the result of the worker without it.
- * @param options - the scheduler, the worker, and all options of `PoolOptions` and `SolveOptions`.
- * @param only - nothing; see `OnlyWithFile`.
- * @example
- * {@includeCode ../../../docs/snippets/guides/save.ts}
- */
-export function workerPool<M extends WorkerModule = never, P = ResultOf<M>>(
-  options: WorkerPoolOptions<TaskOf<M>, ResultOf<M>, P> & { readonly worker: WorkerOf<M> },
-  ...only: OnlyWithFile<M, P>
-): WorkerPool<P>;
-/**
- * As above, for a `processResult` that returns another type than the worker. TypeScript cannot infer that type beside
- * the written type of the file, so the results are `unknown`. The signature above says how to get their type.
- *
- * @typeParam M - `typeof import('./solve.worker.js')`.
- */
-export function workerPool<M extends WorkerModule = never>(
-  options: WorkerPoolOptions<TaskOf<M>, ResultOf<M>, unknown> & {
-    readonly worker: WorkerOf<M>;
-    readonly processResult: NonNullable<unknown>;
-  },
-  ...only: OnlyWithFile<M>
-): WorkerPool<unknown>;
-/**
- * As above, for a worker that carries the types of its named solvers; see `WorkerOf`. All types are inferred.
- *
- * @typeParam _Inferred - nothing: it reserves this signature for calls without written types.
- * @typeParam S - the solvers by their names.
- * @typeParam N - the name of the solver.
- * @typeParam P - what is emitted: what `processResult` returns, or the result of the solver without it.
- */
 export function workerPool<
-  _Inferred extends never = never,
-  S = never,
-  N extends keyof S = keyof S,
-  P = SolverResult<S[N]>,
+  T,
+  R,
+  S = unknown,
+  N extends string | undefined = undefined,
+  A extends boolean | undefined = boolean,
+  K extends PropertyKey = never,
+  U = 'payload' extends K ? unknown : T,
+  P = ResultFor<R, S, N>,
 >(
-  options: WithSolver<WorkerPoolOptions<SolverTask<S[N]>, SolverResult<S[N]>, P>, N> & {
-    readonly worker: NamedWorker<S>;
-  },
-  ...only: OnlyWithSolvers<S>
-): WorkerPool<NoInfer<P>>;
-export function workerPool<T, R, P>(given: unknown): WorkerPool<NoInfer<P>> {
-  let options = checkWorkerPoolOptions<T, R>(
-    given as WorkerPoolOptions<T, R>,
+  options: WorkerPoolOptions<
+    Scheduled<T, Takes<U, S, N, A>, K>,
+    ResultFor<R, S, N>,
+    P,
+    Takes<U, S, N, A>,
+    Usable<WorkerInput<U, R, S>, S, TaskFor<U, S, N, A>>
+  > & { readonly spread?: A } & Choice<S, N> &
+    Given<K>,
+): WorkerPool<NoInfer<P>> {
+  return uncheckedWorkerPool(options);
+}
+
+/** `workerPool` for options of any type. They are checked when it runs. */
+export function uncheckedWorkerPool<P>(given: unknown): WorkerPool<P> {
+  let options = checkWorkerPoolOptions(
+    given as WorkerPoolOptions<unknown, unknown>,
     { size: defaultSize() },
     workerProtocols,
   );

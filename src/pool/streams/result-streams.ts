@@ -14,41 +14,48 @@ import { type BeginIteration, ResultIterator } from './result-iterator.js';
 import { createTransformStream } from './transform-stream.js';
 
 /** Creates streams of results on a pool. All options are checked before a method returns. */
-export interface Streams<T, R> {
-  values<P>(
+export interface Streams {
+  values<T, R, P>(
     core: PoolCore,
     scheduler: Scheduler<T>,
-    options: SolveOptions<T, R, P> | undefined,
+    options: SolveOptions<T, R, P, unknown> | undefined,
   ): PausableObservable<NoInfer<P>>;
-  outcomes(
+  outcomes<T, R>(
     core: PoolCore,
     scheduler: Scheduler<T>,
-    options: SolveOptions<T, R> | undefined,
+    options: SolveOptions<T, R, R, unknown> | undefined,
   ): PausableObservable<Outcome<T, R>>;
   /** The values behind `pool.map`. */
-  inOrder<P>(
+  inOrder<T, R, P>(
     core: PoolCore,
     scheduler: Scheduler<T>,
-    options: SolveOptions<T, R, P> | undefined,
+    options: SolveOptions<T, R, P, unknown> | undefined,
   ): PausableObservable<P>;
-  iteration<P>(core: PoolCore, scheduler: Scheduler<T>, options: SolveOptions<T, R, P> | undefined): ResultIterator<P>;
-  transform<P>(core: PoolCore, options: SolveOptions<T, R, P> | undefined): TransformStream<T, NoInfer<P>>;
+  iteration<T, R, P>(
+    core: PoolCore,
+    scheduler: Scheduler<T>,
+    options: SolveOptions<T, R, P, unknown> | undefined,
+  ): ResultIterator<P>;
+  transform<T, R, P>(
+    core: PoolCore,
+    options: SolveOptions<T, R, P, unknown> | undefined,
+  ): TransformStream<T, NoInfer<P>>;
 }
 
 /** Creates streams on an open pool. Each subscription, iteration or pair of web streams is one stream of tasks. */
-export function streams<T, R>(pool: CrewLimits & { readonly worker?: unknown }): Streams<T, R> {
-  const checked = (options: SolveOptions<T, R, unknown> | undefined): CheckedSolveOptions<T, R> =>
+export function streams(pool: CrewLimits & { readonly worker?: unknown }): Streams {
+  const checked = <T, R>(options: SolveOptions<T, R, unknown, unknown> | undefined): CheckedSolveOptions<T, R> =>
     fitToWindows(pool, checkSolveOptions<T, R>(options as SolveOptions<T, R> | undefined), options);
-  const of = (scheduler: Scheduler<T>, options: CheckedSolveOptions<T, R>): Request =>
+  const of = <T, R>(scheduler: Scheduler<T>, options: CheckedSolveOptions<T, R>): Request =>
     streamOf(scheduler, options, pool);
   return {
     values: (core, scheduler, options) => stream(core, 'values', of(scheduler, checked(options))),
     outcomes: (core, scheduler, options) =>
-      stream(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options), options))),
+      stream(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options as never), options))),
     inOrder: (core, scheduler, options) =>
-      stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options) })),
+      stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) })),
     iteration: (core, scheduler, options) => new ResultIterator(begin(core, of(scheduler, checked(options)))),
-    transform(core, options) {
+    transform<T, R, P>(core: PoolCore, options: SolveOptions<T, R, P, unknown> | undefined) {
       const checkedOptions = checked(options);
       return createTransformStream(writtenStream<T>, ({ open }) => begin(core, streamFrom(open, checkedOptions, pool)));
     },

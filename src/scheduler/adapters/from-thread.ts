@@ -2,8 +2,6 @@ import { isDevelopment, workerProtocols } from '#platform';
 import type { OpenSource, SourceStartOptions } from '../../base/contract/source.js';
 import type {
   DataArgument,
-  DataOf,
-  ScheduledBy,
   SchedulerModule,
   ThreadInput,
   ThreadScheduler,
@@ -49,11 +47,12 @@ export type StartScheduler = (
  * - the thread cannot be started or is not ready within the pool's `startTimeout`,
  * - the thread is lost: it exits, has an uncaught error or runs out of memory.
  *
- * @typeParam M - `typeof import('./tasks.worker.js')`, from which the types of tasks and data are taken, or the type of
- * the tasks.
+ * @typeParam T - task. Like `D`, it is inferred: give the worker its types with `WorkerOf`.
+ * @typeParam D - data.
  * @param worker - the URL of a file that calls `exposeScheduler`: `new URL('./tasks.worker.js', import.meta.url)`. With
  * bundlers, or if the thread needs options of its own, a function without parameters that starts it: `() => new
- * Worker(new URL('./tasks.worker.js', import.meta.url), { type: 'module' })`.
+ * Worker(new URL('./tasks.worker.js', import.meta.url), { type: 'module' })`. For tests, what `exposeScheduler` returned:
+ * it runs on the current thread, and tasks and data are cloned all the same.
  * @param data - the argument for `tasks`; any value that can be cloned.
  * @returns a scheduler that can be used for several runs: each run starts a new thread. In the quorum it is `starting`
  * until the thread is ready, `busy` while it owes tasks, `idle` while no tasks are requested, `stopping` until its
@@ -62,26 +61,12 @@ export type StartScheduler = (
  * @example
  * {@includeCode ../../../docs/snippets/guides/notes.ts}
  */
-export function fromThread<M>(worker: ThreadInput, ...data: DataArgument<DataOf<M>>): ThreadScheduler<ScheduledBy<M>>;
-/**
- * Runs a scheduler on the current thread, for tests. Tasks and data are cloned as they would be with a thread.
- *
- * @typeParam T - task.
- * @typeParam D - data.
- * @param scheduler - what `exposeScheduler` returned.
- * @param data - the argument for its `tasks`.
- * @throws OptionError: `data` cannot be cloned.
- */
-export function fromThread<T, D>(
-  scheduler: SchedulerModule<T, D>,
+export function fromThread<T, D = unknown>(
+  worker: ThreadInput<T, D> | SchedulerModule<T, D>,
   ...data: DataArgument<NoInfer<D>>
-): ThreadScheduler<T>;
-export function fromThread(
-  worker: ThreadInput | SchedulerModule<unknown, never>,
-  data?: unknown,
-): ThreadScheduler<unknown> {
+): ThreadScheduler<T> {
   checkThread(worker, workerProtocols);
-  return { fromThread: worker, data: cloneOption('fromThread.data', data, { checkClones: isDevelopment() }) };
+  return { fromThread: worker, data: cloneOption('fromThread.data', data[0], { checkClones: isDevelopment() }) };
 }
 
 /** Opens a scheduler made by `fromThread`. */

@@ -20,7 +20,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * @typeParam D - the data that `tasks` receives.
  * @param tasks - makes the tasks. It is called once for each run, in a new thread, with a copy of the `data` of `fromThread`. If it or its iterator throws, the run ends with a `SourceError`
  * after all tasks sent before are finished.
- * @returns the scheduler as a value. Export it, so that `fromThread<typeof import('./tasks.worker.js')>` can infer the types, and so that a test can pass it to
+ * @returns the scheduler as a value. Export it, so that `WorkerOf<typeof import('./tasks.worker.js')>` can infer the types, and so that a test can pass it to
  * `fromThread` instead of the URL, to run it without a thread.
  *
  * @throws TypeError: `tasks` is not a function. Error: it was called too late, as with `exposeSolver`.

@@ -31,7 +31,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * @param solve - solves one task: `(task, context) => result`. It may be async, and it may give several results: see `Several`. If it throws, the task fails, not the worker.
  * @param hooks - `setup(data)` runs before the first task, with the pool's `setupData`. `onBroadcast(message)` runs for each message that the pool broadcasts.
  * `teardown()` runs whenever the worker stops in an orderly way. All hooks may be async.
- * @returns the solver as a value. Export it, so that `workerPool<typeof import('./solve.worker.js')>` can infer the types of task and
+ * @returns the solver as a value. Export it, so that `WorkerOf<typeof import('./solve.worker.js')>` can infer the types of task and
  * result, and so that a test can run it without a thread.
  *
  * @throws TypeError: `solve` is not a function, or a hook is unknown. Error: the file awaited something first, and its thread has already begun with the solver of an imported file.

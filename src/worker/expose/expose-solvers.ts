@@ -14,7 +14,7 @@ import { exposeModule } from './expose-solver.js';
  * @typeParam S - the solvers by their names.
  * @param solvers - an object whose own properties are the solvers, at least one. Any name but `''`, `then` and `toJSON` will do.
  * @param hooks - `setup`, `onBroadcast` and `teardown`, as in `exposeSolver`.
- * @returns the solvers as a value. Export it, so that `openPool<typeof import('./solve.worker.js')>` knows their names
+ * @returns the solvers as a value. Export it, so that `WorkerOf<typeof import('./solve.worker.js')>` knows their names
  * and types, and so that a test can run them without a thread.
  * @throws TypeError: there is no solver, one is not a function, a name cannot be used, or a hook is unknown. If a pool
  * started the file, the pool then fails with `SpawnError`.

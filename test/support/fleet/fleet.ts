@@ -1,8 +1,9 @@
-import type { Pool, TaskContext, WorkerPool } from 'rearguard';
+import type { Pool, WorkerPool } from 'rearguard';
 import type { NatsPoolOptions, OpenNatsPoolOptions, ServeWorkersOptions, WorkerHost } from 'rearguard/nats';
 import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
 import type { InlineClient, InlineMessage, InlineNats, InlineNatsOptions, LinkFault } from 'rearguard/testing';
 import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
 import type { Observable } from 'rxjs';
 import { expect, onTestFinished, vi } from 'vitest';
 import { StreamStore } from '../../../src/addons/testing/nats/stream-store.js';

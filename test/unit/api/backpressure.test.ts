@@ -2,7 +2,8 @@ import { Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
-import { OptionError, openPool, type Pool, PoolClosedError, type Solve } from '../../../src/index.js';
+import { OptionError, openPool, type Pool, PoolClosedError } from '../../../src/index.js';
+import type { Solve } from '../../../src/worker.js';
 import { settled } from '../scheduler/settled.js';
 
 const pools: Pool<never, unknown>[] = [];
@@ -86,7 +87,7 @@ describe('iterate', () => {
       processConcurrency: 2,
       ordered: true,
     };
-    const results = pool((n: number) => n, { queueCapacity: 1 }).iterate<string>(scheduler, options);
+    const results = pool((n: number) => n, { queueCapacity: 1 }).iterate(scheduler, options);
     expect((await results.next()).value).toBe('n0');
     await turns(20);
     expect(seen.pulled).toBeLessThanOrEqual(2 + 1 + 1 + 2);

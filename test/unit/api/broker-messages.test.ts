@@ -86,7 +86,7 @@ describe('payload', () => {
   });
 
   it('fails its task if it is async, and leaves no rejection behind', async () => {
-    const run = collect(workerPool({ scheduler: [1], worker: echo, payload: () => Promise.reject(NO) }));
+    const run = collect(workerPool({ scheduler: [1], worker: echo, payload: () => Promise.reject(NO) as never }));
     await settle();
     expect(String(run.ending)).toContain('payload must be a function that returns no promise');
   });
@@ -178,10 +178,10 @@ describe('onOutcome', () => {
             spec.results === 1 ? wait(spec.ms).then(() => (spec.fails ? Promise.reject(NO) : spec.n)) : several(spec);
           const aborter = new AbortController();
           const source = messages() as Generator<{ n: number; data: (typeof specs)[number] }>;
-          const pool$ = workerPool<{ n: number; data: unknown }, number>({
+          const pool$ = workerPool({
             ...options,
             scheduler: { iterator: source, pushed: from(source), pullFrom: pullFrom(source) }[way],
-            worker: inlineWorker(solve) as never,
+            worker: inlineWorker<(typeof specs)[number], number>(solve),
             size: 2,
             queueCapacity: 4,
             signal: aborter.signal,

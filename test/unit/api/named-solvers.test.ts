@@ -1,5 +1,6 @@
-import { openPool, sharedPool, solveWith, type TaskContext, workerPool } from 'rearguard';
+import { openPool, sharedPool, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
 import { exposeSolvers } from 'rearguard/worker';
 import { of } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';

@@ -1,5 +1,6 @@
-import { openPool, type Pool, type Solve, type WorkerPool, workerPool } from 'rearguard';
+import { openPool, type Pool, type WorkerPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { all, expectConservation, latest, until } from '../../support/mission.js';

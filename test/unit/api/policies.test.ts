@@ -1,15 +1,8 @@
-import {
-  type DeadLetter,
-  openPool,
-  type QueueControl,
-  type QueuedTask,
-  type QueuePolicy,
-  TaskError,
-  workerPool,
-} from 'rearguard';
+import { type DeadLetter, openPool, type QueuedTask, type QueuePolicy, TaskError, workerPool } from 'rearguard';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { maxWait } from '../../../examples/policies/max-wait.js';
+import type { QueueControl } from '../../../src/base/queue-policy.js';
 
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const after = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,7 +1,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { type OpenPoolOptions, openPool, type Pool, type Solve, type SolveOptions } from 'rearguard';
+import { type OpenPoolOptions, openPool, type Pool, type SolveOptions } from 'rearguard';
 import { natsPool } from 'rearguard/nats';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import type { Solve } from 'rearguard/worker';
 import { RetryAfterError } from 'rearguard/worker';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/mission.js';

@@ -1,5 +1,6 @@
-import { type DeadLetter, openPool, type Pool, type PoolOptions, type SolveOptions, type TaskContext } from 'rearguard';
+import { type DeadLetter, openPool, type Pool, type PoolOptions, type SolveOptions } from 'rearguard';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
 import { RetryAfterError } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';

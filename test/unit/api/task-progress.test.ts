@@ -1,5 +1,6 @@
-import { openPool, type Solve, TaskError } from 'rearguard';
+import { openPool, TaskError } from 'rearguard';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import type { Solve } from 'rearguard/worker';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { finish, wait } from './virtual-pool.js';
 

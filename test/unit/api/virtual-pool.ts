@@ -1,5 +1,6 @@
-import { type OpenPoolOptions, openPool, type TaskContext } from 'rearguard';
+import { type OpenPoolOptions, openPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
 import { vi } from 'vitest';
 
 export const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,12 +1,6 @@
-import {
-  type BatchContext,
-  type OpenPoolOptions,
-  openPool,
-  PoolClosedError,
-  type SolveBatch,
-  workerPool,
-} from 'rearguard';
+import { type OpenPoolOptions, openPool, PoolClosedError, workerPool } from 'rearguard';
 import { inlineBatchWorker, inlineWorker, type LinkFault } from 'rearguard/testing';
+import type { BatchContext, SolveBatch } from 'rearguard/worker';
 import { RetryAfterError } from 'rearguard/worker';
 import { concat, NEVER, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';

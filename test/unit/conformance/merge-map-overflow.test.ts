@@ -1,7 +1,8 @@
-import { type Overflow, openPool, type SolveOptions, workerPool } from 'rearguard';
+import { openPool, type SolveOptions, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { ignoreElements, map, type Observable, of, take, tap, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import type { Overflow } from '../../../src/base/contract/source.js';
 import { error, marbles, WAYS } from './four-ways.js';
 
 /** Takes three milliseconds for each task. */

@@ -1,7 +1,7 @@
-import type { Rerun } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { type Observable, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import type { Rerun } from '../../../src/base/contract/pool-options.js';
 import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
 
 /** Solves the first attempt of each task with `first` and the next one with `second`. */

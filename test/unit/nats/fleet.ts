@@ -1,6 +1,7 @@
-import type { Pool, Solve } from 'rearguard';
+import type { Pool } from 'rearguard';
 import { type OpenNatsPoolOptions, openNatsPool, serveWorkers, type WorkerHost } from 'rearguard/nats';
 import { type InlineNatsOptions, inlineNats, inlineWorker } from 'rearguard/testing';
+import type { Solve } from 'rearguard/worker';
 import { expect, onTestFinished, vi } from 'vitest';
 
 export interface Job {

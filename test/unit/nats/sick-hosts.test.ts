@@ -1,6 +1,7 @@
-import type { Pool, Solve } from 'rearguard';
+import type { Pool } from 'rearguard';
 import { natsPool, serveWorkers } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
+import type { Solve } from 'rearguard/worker';
 import { count, lastValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { fleet, type Job, jobs, pass, settled } from './fleet.js';

@@ -1,11 +1,12 @@
-import { natsPool, serveBoard } from 'rearguard/nats';
+import { type HostsOf, natsPool, serveBoard } from 'rearguard/nats';
 import { lastValueFrom, max } from 'rxjs';
 
 const TOTAL = 1_000;
 
-const primes$ = natsPool<typeof import('../primes.worker.js')>({
+const name: HostsOf<typeof import('../primes.worker.js')> = 'primes';
+const primes$ = natsPool({
   connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222',
-  name: 'primes',
+  name,
   *scheduler(from) {
     for (let index = from; index < TOTAL; index++) yield 10 * (index + 1);
   },

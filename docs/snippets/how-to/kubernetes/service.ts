@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { drainOnSignals, PoolClosedError, workerPool } from 'rearguard';
+import { drainOnSignals, PoolClosedError, type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
 /** Simulates a queue of jobs that is never empty. */
@@ -8,9 +8,13 @@ async function* jobs() {
   for (let job = 1; ; job++) yield 10_000 + (job % 10);
 }
 
-const primes$ = workerPool<typeof import('../primes.worker.js')>({
+const worker: WorkerOf<typeof import('../primes.worker.js')> = new URL(
+  '../primes.worker.js',
+  import.meta.url,
+);
+const primes$ = workerPool({
   scheduler: jobs,
-  worker: new URL('../primes.worker.js', import.meta.url),
+  worker,
   queueCapacity: 8,
   stopTimeout: 5_000,
 });

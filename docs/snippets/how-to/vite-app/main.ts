@@ -1,9 +1,11 @@
-import { workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 
-const primes$ = workerPool<typeof import('./primes.worker.js')>({
+// Vite only finds and bundles the worker if the expression is written exactly like this.
+const worker: WorkerOf<typeof import('./primes.worker.js')> = () =>
+  new Worker(new URL('./primes.worker.ts', import.meta.url), { type: 'module' });
+const primes$ = workerPool({
   scheduler: [10, 100, 1_000, 10_000],
-  // Vite only finds and bundles the worker if the expression is written exactly like this.
-  worker: () => new Worker(new URL('./primes.worker.ts', import.meta.url), { type: 'module' }),
+  worker,
   ordered: true,
 });
 

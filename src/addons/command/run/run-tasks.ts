@@ -125,7 +125,7 @@ async function poolOf(
   screen: RunScreen,
   options: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>,
 ): Promise<WorkerPool<unknown>> {
-  if (worker instanceof URL) return workerPool<unknown, unknown, void>({ ...options, worker });
+  if (worker instanceof URL) return workerPool({ ...options, worker });
   // The options have the solver.
   if ('words' in worker) return workerPool(options as WorkerPoolOptions<unknown, unknown, void>);
   // Only this needs the client of NATS.

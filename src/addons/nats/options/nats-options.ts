@@ -2,7 +2,7 @@ import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node'
 import type { InlineNats } from '../../../base/contract/broker.js';
 import type { OpenPoolOptions, PoolOptions, SolveOptions } from '../../../base/contract/pool-options.js';
 import type { Scheduler } from '../../../base/contract/scheduler.js';
-import type { NamedWorker, WorkerInput } from '../../../base/contract/worker-input.js';
+import type { WorkerInput } from '../../../base/contract/worker-input.js';
 import type { SharedLimits } from './shared-limits.js';
 
 /**
@@ -73,7 +73,7 @@ export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, Solv
 }
 
 /** Options of a host: those of its workers, as in `openPool`, and the pool that it serves. An option given as `undefined` means its default. */
-export interface ServeWorkersOptions<T = unknown, R = unknown>
+export interface ServeWorkersOptions<T = unknown, R = unknown, S = unknown>
   extends Omit<
     PoolOptions<T>,
     | 'name'
@@ -94,7 +94,7 @@ export interface ServeWorkersOptions<T = unknown, R = unknown>
   /** Serves only the run of `natsPool` with this name, and leaves when it is over. Default: the host serves every controller of the pool until it is closed. */
   readonly run?: string | undefined;
   /** The worker that solves the tasks, as in `openPool`. */
-  readonly worker: WorkerInput<T, R> | NamedWorker<unknown>;
+  readonly worker: WorkerInput<T, R, S>;
   /** Name of this host in statuses and errors: up to 64 letters, digits and `-`. Default: the machine's name, the process id and a random suffix. */
   readonly host?: string | undefined;
   /** What this host has, such as `['gpu']`. Tasks with the option `on` go only to hosts with that label. Other tasks go to any host. Default: none. */

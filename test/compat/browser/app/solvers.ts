@@ -1,26 +1,24 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import { whatTravels } from './travellers.js';
 
+const namedWorker: WorkerOf<typeof import('./workers/named.worker.js')> = () =>
+  new Worker(new URL('./workers/named.worker.ts', import.meta.url), { type: 'module' });
+
+const batchWorker: WorkerOf<typeof import('./workers/batch.worker.js')> = () =>
+  new Worker(new URL('./workers/batch.worker.ts', import.meta.url), { type: 'module' });
+
 export async function namesAndWindows(): Promise<unknown[]> {
-  const named = openPool<typeof import('./workers/named.worker.js')>(
-    () => new Worker(new URL('./workers/named.worker.ts', import.meta.url), { type: 'module' }),
-    { size: 1 },
-  );
-  const batch = openPool<typeof import('./workers/batch.worker.js')>(
-    () => new Worker(new URL('./workers/batch.worker.ts', import.meta.url), { type: 'module' }),
-    { size: 1, window: { size: 2 } },
-  );
+  const named = openPool(namedWorker, { size: 1 });
+  const batch = openPool(batchWorker, { size: 1, window: { size: 2 } });
   const windows = batch.map([...'abc!'], { deadLetters: { next: () => undefined } });
   const results = await Promise.all([named.call.double(2), named.call.negate(2), windows]);
   await Promise.all([named.close(), batch.close()]);
   return results;
 }
 
-const openAny = (size: number) =>
-  openPool<typeof import('./workers/any.worker.js')>(
-    () => new Worker(new URL('./workers/any.worker.ts', import.meta.url), { type: 'module' }),
-    { size, checkClones: true },
-  );
+const anyWorker: WorkerOf<typeof import('./workers/any.worker.js')> = () =>
+  new Worker(new URL('./workers/any.worker.ts', import.meta.url), { type: 'module' });
+const openAny = (size: number) => openPool(anyWorker, { size, checkClones: true });
 
 export async function travels(): Promise<Record<string, string>> {
   const pool = openAny(1);

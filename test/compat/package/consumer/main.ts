@@ -10,23 +10,24 @@ import {
   type SolveOptions,
   solveWith,
   TaskError,
+  type WorkerOf,
   workerPool,
 } from 'rearguard';
 import { from, lastValueFrom, map, type Observable, toArray } from 'rxjs';
 
-const worker = new URL('./solve.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./solve.worker.js')> = new URL('./solve.worker.js', import.meta.url);
 const poolOptions: PoolOptions = { size: 2 };
 const letters: DeadLetter<number>[] = [];
 const solveOptions: SolveOptions<number, number> = { deadLetters: { next: (letter) => letters.push(letter) } };
 
-const mission$: Observable<number> = workerPool<typeof import('./solve.worker.js')>({
+const mission$: Observable<number> = workerPool({
   scheduler: fromDemand((demand$) => demand$.pipe(map(() => 1))),
   worker,
   ...poolOptions,
 });
 void mission$;
 
-const pool = openPool<number, number>(worker, poolOptions);
+const pool = openPool(worker, poolOptions);
 const status$: Observable<PoolStatus> = pool.status$;
 const quorum$: Observable<Quorum> = pool.quorum$;
 void [status$, quorum$];

@@ -1,6 +1,7 @@
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 
-const pool = openPool<typeof import('./square.worker.ts')>(new URL('./square.worker.ts', import.meta.url));
+const worker: WorkerOf<typeof import('./square.worker.ts')> = new URL('./square.worker.ts', import.meta.url);
+const pool = openPool(worker);
 
 console.log(await pool.run(2), await pool.run(3));
 await pool.close();

@@ -1,13 +1,14 @@
 import { DestroyRef, Injectable, inject } from '@angular/core';
 import { toSignal } from '@angular/core/rxjs-interop';
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
+
+const worker: WorkerOf<typeof import('./primes.worker')> = () =>
+  new Worker(new URL('./primes.worker', import.meta.url));
 
 @Injectable({ providedIn: 'root' })
 export class PrimePool {
-  private readonly pool = openPool<typeof import('./primes.worker')>(
-    () => new Worker(new URL('./primes.worker', import.meta.url)),
-  );
+  private readonly pool = openPool(worker);
 
   readonly status = toSignal(this.pool.status$, { requireSync: true });
 

@@ -4,20 +4,22 @@ import {
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
-import { drainOnSignals, openPool, PoolClosedError } from 'rearguard';
+import { drainOnSignals, openPool, PoolClosedError, type WorkerOf } from 'rearguard';
 
 /** Simulates a queue of jobs that is never empty. */
 async function* jobs() {
   for (let job = 1; ; job++) yield 100_000 + (job % 10);
 }
 
+const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
+  './primes.worker.js',
+  import.meta.url,
+);
+
 @Injectable()
 export class PrimeJobs implements OnApplicationBootstrap, OnApplicationShutdown {
   private readonly logger = new Logger(PrimeJobs.name);
-  private readonly pool = openPool<typeof import('./primes.worker.js')>(
-    new URL('./primes.worker.js', import.meta.url),
-    { size: 1, queueCapacity: 8 },
-  );
+  private readonly pool = openPool(worker, { size: 1, queueCapacity: 8 });
   private done = 0;
 
   onApplicationBootstrap() {

@@ -1,12 +1,15 @@
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
-import { openPool } from 'rearguard';
+import { openPool, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
+
+const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
+  './primes.worker.js',
+  import.meta.url,
+);
 
 @Injectable()
 export class PrimePool implements OnApplicationShutdown {
-  private readonly pool = openPool<typeof import('./primes.worker.js')>(
-    new URL('./primes.worker.js', import.meta.url),
-  );
+  private readonly pool = openPool(worker);
 
   countBelow(limit: number): Promise<number> {
     return this.pool.run(limit);

@@ -1,10 +1,10 @@
-import { openPool, sharedPool } from 'rearguard';
+import { openPool, sharedPool, type WorkerOf } from 'rearguard';
 
-const pool = sharedPool('primes', () =>
-  openPool<typeof import('../../primes.worker')>(
-    new URL('../../primes.worker.ts', import.meta.url),
-  ),
+const worker: WorkerOf<typeof import('../../primes.worker')> = new URL(
+  '../../primes.worker.ts',
+  import.meta.url,
 );
+const pool = sharedPool('primes', () => openPool(worker));
 
 export default defineEventHandler(async (event) => ({
   primes: await pool.run(Number(getRouterParam(event, 'limit'))),

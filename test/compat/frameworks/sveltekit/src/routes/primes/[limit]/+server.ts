@@ -1,9 +1,11 @@
 import { json } from '@sveltejs/kit';
-import { openPool, sharedPool } from 'rearguard';
+import { openPool, sharedPool, type WorkerOf } from 'rearguard';
 
-const pool = sharedPool('primes', () =>
-  openPool<typeof import('./primes.worker')>(new URL('./primes.worker.ts', import.meta.url)),
+const worker: WorkerOf<typeof import('./primes.worker')> = new URL(
+  './primes.worker.ts',
+  import.meta.url,
 );
+const pool = sharedPool('primes', () => openPool(worker));
 
 export async function GET({ params }) {
   return json({ primes: await pool.run(Number(params.limit)) });
