@@ -2,7 +2,7 @@ import { OptionError, openPool, type Pool, PoolClosedError, SpawnError } from 'r
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { closed, type Deed, expectEnd, fixture, open, until, workersIn } from '../support/mission.js';
+import { closed, type Deed, expectEnd, open, typedFixture, until, workersIn } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -118,7 +118,7 @@ it('is refused at the call if it cannot be cloned, or comes too late', async () 
 });
 
 it('is of no harm to workers without the hook', async () => {
-  const pool = openPool<number, number>(fixture('plain.worker.mjs'), { size: 1 });
+  const pool = openPool(typedFixture<number, number>('plain.worker.mjs'), { size: 1 });
   pool.broadcast('who hears this');
   expect(await pool.run(20)).toBe(21);
   await pool.close();

@@ -2,13 +2,13 @@ import { TeardownError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { anyWorker, type Deed, echoes, mission, report, until, workersIn } from '../support/mission.js';
+import { anyWorker, echoes, mission, report, until, workersIn } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
 it('delivers every result, then errors, when a worker exits between its last result and "stopped"', async () => {
   const held = gate();
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     scheduler: [{ do: 'resultThenHeld', gate: held.cells, value: 'last', next: { do: 'exit', code: 4 } }],
     worker: anyWorker,
     size: 1,

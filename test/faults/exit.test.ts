@@ -106,7 +106,7 @@ it('does the task again when somebody else ends its thread', async () => {
     threads.push(thread);
     return thread;
   };
-  const pool = openPool<Deed, unknown>(create, { size: 1 });
+  const pool = openPool(create, { size: 1 });
   const held = gate();
   const call = pool.run({ do: 'gate', gate: held.cells, value: 'again' });
   await held.arrived(1);

@@ -84,7 +84,7 @@ it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [e
 it('takes drain() from within its scheduler, and asks that for no more', async () => {
   let pulled = 0;
   let returned = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       try {
         for (;;) {

@@ -14,7 +14,7 @@ async function lastLines(
   limits: SolveOptions<Deed, unknown> = {},
 ): Promise<string[][]> {
   const letters: DeadLetter<Deed>[] = [];
-  const pool = openPool<Deed, unknown>(anyWorker, { size, logs: 'capture', ...options });
+  const pool = openPool(anyWorker, { size, logs: 'capture', ...options });
   const task = { do: 'print', lines: LINES, text: 'no line break', next };
   await all(pool.solve([task], { maxAttempts: 1, deadLetters: { next: (letter) => letters.push(letter) }, ...limits }));
   await closed(pool);
@@ -58,7 +58,7 @@ it('has the lines of each attempt, whether it threw or cost its worker', async (
 
 it('has no lines without the option', async () => {
   const letters: DeadLetter<Deed>[] = [];
-  const pool = openPool<Deed, unknown>(anyWorker, { size: 1 });
+  const pool = openPool(anyWorker, { size: 1 });
   await all(pool.solve([{ do: 'throw', message: 'no' }], { deadLetters: { next: (letter) => letters.push(letter) } }));
   await closed(pool);
   expect(letters[0]?.history[0]).not.toHaveProperty('logs');

@@ -4,7 +4,7 @@ import { workerPool } from 'rearguard';
 import { tap } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, anyWorker, closed, type Deed, echoes, open, until, workersIn } from '../support/mission.js';
+import { all, anyWorker, closed, echoes, open, until, workersIn } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -29,7 +29,7 @@ it('completes only after every thread has exited and observers were told', async
   const stopped = published('rearguard:worker:stopped');
   // These threads go on for a while after the frame `stopped`.
   const setupData = { holdsThread: true };
-  const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(4), worker: anyWorker, size: 2, setupData });
+  const pool$ = workerPool({ scheduler: echoes(4), worker: anyWorker, size: 2, setupData });
   let atTheEnd: unknown;
   const complete = (): void => {
     atTheEnd = { threadIds: threads.map(({ worker }) => worker.threadId), stopped: stopped.length };

@@ -5,7 +5,7 @@ import { openPool, type Pool } from 'rearguard';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Recycle } from '../../src/base/contract/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { type Deed, expectEnd, fixture, until } from '../support/mission.js';
+import { type Deed, expectEnd, typedFixture, until } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -25,7 +25,12 @@ afterEach(() => {
 
 /** With a fixed batch, no task is taken back from a worker that is slow to begin it, so each worker runs its whole share. */
 const locked = (recycle: Recycle): Pool<Deed, unknown> =>
-  openPool<Deed, unknown>(fixture('lock.worker.mjs'), { size: 1, batch: 2, recycle, setupData: join(folder, 'lock') });
+  openPool(typedFixture<Deed, unknown>('lock.worker.mjs'), {
+    size: 1,
+    batch: 2,
+    recycle,
+    setupData: join(folder, 'lock'),
+  });
 
 const deed: Deed = { do: 'nothing' };
 

@@ -1,7 +1,7 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, anyWorker, closed, type Deed, echoes, expectEnd, open, report, until } from '../support/mission.js';
+import { all, anyWorker, closed, echoes, expectEnd, open, report, until } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -48,7 +48,7 @@ it('is cut short by terminate(), and by a second one too', async () => {
 it('is waited for by drain(), which takes no more from the scheduler', async () => {
   let pulled = 0;
   let returned = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       try {
         for (;;) yield pulled++ === 0 ? second : { do: 'echo', value: pulled };

@@ -34,7 +34,7 @@ it.each([
   ['returns a worker', WorkerWrapper],
   ['promises a worker', later],
 ])('ends a pool whose function with a parameter %s, and says which form works', async (_, worker) => {
-  const pool = openPool<unknown, unknown>(worker as never, { size: 2, concurrency: 2 });
+  const pool = openPool(worker as never, { size: 2, concurrency: 2 });
   for (const task of [1, 2, 3]) {
     const error = await pool.run(task).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(SpawnError);
@@ -45,23 +45,21 @@ it.each([
 });
 
 it('ends a mission of such a function', async () => {
-  const { failure } = await report(
-    workerPool<unknown, unknown>({ scheduler: [1, 2, 3], worker: WorkerWrapper as never, size: 1 }),
-  );
+  const { failure } = await report(workerPool({ scheduler: [1, 2, 3], worker: WorkerWrapper as never, size: 1 }));
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(made).toHaveLength(1);
 });
 
 it('ends what only imitates a worker', async () => {
   const ends: string[] = [];
-  const pool = openPool<unknown, unknown>(imitation(ends) as never, { size: 1 });
+  const pool = openPool(imitation(ends) as never, { size: 1 });
   await expect(pool.run(1)).rejects.toBeInstanceOf(SpawnError);
   await pool.close();
   expect(ends).toEqual(['ended']);
 });
 
 it('ends the worker that a function without parameters promises, and says what it must return', async () => {
-  const pool = openPool<unknown, unknown>((async () => make()) as never, { size: 1 });
+  const pool = openPool((async () => make()) as never, { size: 1 });
   await expect(pool.run(1)).rejects.toMatchObject({
     name: 'SpawnError',
     cause: { message: 'the worker factory must return a Worker of node:worker_threads: got an instance of Promise' },

@@ -31,7 +31,7 @@ it('takes a thrown undefined for a failure too', async () => {
 
 it('errors with the number and the way out when a push scheduler outruns its bound', async () => {
   const values$ = new Subject<Deed>();
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     scheduler: values$,
     worker: anyWorker,
     size: 1,
@@ -63,7 +63,7 @@ function hangsOn(): { scheduler: () => Iterable<Deed>; returns: () => number } {
 
 it('fails with what its return() throws when it is drained, after all results', async () => {
   const { scheduler, returns } = hangsOn();
-  const pool$ = workerPool<Deed, unknown>({ scheduler, worker: anyWorker, size: 2, queueCapacity: 8 });
+  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 2, queueCapacity: 8 });
   const ended = report(pool$);
   await until(pool$.status$, ({ done }) => done > 0);
   pool$.drain();
@@ -76,7 +76,7 @@ it('fails with what its return() throws when it is drained, after all results', 
 it('reports what its return() throws when the subscriber leaves, and everybody goes', async () => {
   const unhandled = reportsUnhandled();
   const { scheduler, returns } = hangsOn();
-  const pool$ = workerPool<Deed, unknown>({ scheduler, worker: anyWorker, size: 2, queueCapacity: 8 });
+  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 2, queueCapacity: 8 });
   await firstValueFrom(pool$);
   await expectEnd(pool$);
   expect(returns()).toBe(1);
@@ -100,11 +100,11 @@ it('tells of the task when that failed first, whatever return() throws', async (
 
 it('reports what an async return() rejects with', async () => {
   const unhandled = reportsUnhandled();
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     scheduler: () => ({
       [Symbol.asyncIterator]: () => ({
         next: async () => ({ done: false as const, value: { do: 'echo', value: 1 } }),
-        return: () => Promise.reject(new Error('no return')),
+        return: () => Promise.reject<never>(new Error('no return')),
       }),
     }),
     worker: anyWorker,

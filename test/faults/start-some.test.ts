@@ -3,7 +3,7 @@ import { openPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { all, anyWorker, closed, type Deed, echoes, expectEnd, fixture, open, until } from '../support/mission.js';
+import { all, anyWorker, closed, echoes, expectEnd, fixture, open, until } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -11,7 +11,7 @@ expectNothingLeftBehind();
 function lame(file: URL, options = {}) {
   let started = 0;
   const create = () => new Worker(started++ === 0 ? anyWorker : file);
-  return openPool<Deed, unknown>(create, { size: 2, ...options });
+  return openPool(create, { size: 2, ...options });
 }
 
 it.each([

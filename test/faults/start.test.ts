@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import { fromThread, openPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, fixture, mission } from '../support/mission.js';
+import { anyWorker, type Deed, fixture, mission, typedFixture } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -92,7 +92,7 @@ it('takes workers from a factory', async () => {
 });
 
 it('rejects every call on an open pool that cannot start, then and later', async () => {
-  const pool = openPool<number, number>(fixture('no-such.worker.mjs'), { size: 2 });
+  const pool = openPool(typedFixture<number, number>('no-such.worker.mjs'), { size: 2 });
   await expect(pool.run(1)).rejects.toBeInstanceOf(SpawnError);
   await expect(pool.run(2)).rejects.toBeInstanceOf(SpawnError);
   await pool.close();

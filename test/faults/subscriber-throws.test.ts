@@ -1,7 +1,7 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, closed, type Deed, echoes, expectEnd, mission, open } from '../support/mission.js';
+import { anyWorker, closed, echoes, expectEnd, mission, open } from '../support/mission.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
 expectNothingLeftBehind();
@@ -9,7 +9,7 @@ expectNothingLeftBehind();
 it('does not end a mission when its next throws, and reports it as RxJS does', async () => {
   const unhandled = reportsUnhandled();
   const seen: unknown[] = [];
-  const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(20), worker: anyWorker, size: 2 });
+  const pool$ = workerPool({ scheduler: echoes(20), worker: anyWorker, size: 2 });
   await new Promise<void>((resolve, reject) => {
     pool$.subscribe({
       next(value) {
@@ -43,7 +43,7 @@ it('does not end a stream of outcomes, or the pool, when its next throws', async
 
 it('is told by its error that its complete threw', async () => {
   const unhandled = reportsUnhandled();
-  const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(3), worker: anyWorker, size: 1 });
+  const pool$ = workerPool({ scheduler: echoes(3), worker: anyWorker, size: 1 });
   pool$.subscribe({
     complete: () => {
       throw new Error('in complete');

@@ -1,7 +1,7 @@
 import { openPool, TeardownError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, mission } from '../support/mission.js';
+import { anyWorker, mission } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -25,7 +25,7 @@ it('delivers every result, then errors when a worker exits in its teardown', asy
 });
 
 it('rejects close() when a teardown throws, with every thread gone', async () => {
-  const pool = openPool<Deed, unknown>(anyWorker, { size: 2, setupData: { failTeardown: true } });
+  const pool = openPool(anyWorker, { size: 2, setupData: { failTeardown: true } });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await expect(pool.close()).rejects.toBeInstanceOf(TeardownError);
 });

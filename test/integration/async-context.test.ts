@@ -220,7 +220,7 @@ describe('the async context of the caller is there', () => {
   it('with every quorum, of a pool and of a mission', async () => {
     const pool = await used();
     const seen = new Set<unknown>();
-    const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(3), worker: anyWorker, size: 1 });
+    const pool$ = workerPool({ scheduler: echoes(3), worker: anyWorker, size: 1 });
     const look = context.run('mine', () => {
       const see = (): void => void seen.add(context.getStore());
       return [pool.quorum$.subscribe(see), pool$.quorum$.subscribe(see), pool$.status$.subscribe(see)];
@@ -233,7 +233,7 @@ describe('the async context of the caller is there', () => {
 
   it('with two subscribers of a mission: values in the context of each, callbacks in that of the first', async () => {
     const seen = new Set<unknown>();
-    const pool$ = workerPool<Deed, unknown>({
+    const pool$ = workerPool({
       *scheduler() {
         for (const task of echoes(200)) {
           seen.add(`scheduler ${context.getStore()}`);
@@ -326,5 +326,5 @@ const iterated = async (pool: Used, scheduler: Scheduler<Deed>): Promise<void> =
   for await (const _ of pool.iterate(scheduler));
 };
 const missioned = async (_: Used, scheduler: Scheduler<Deed>): Promise<void> => {
-  await all(workerPool<Deed, unknown>({ scheduler, worker: anyWorker, size: 1, queueCapacity: 2 }));
+  await all(workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 2 }));
 };

@@ -3,7 +3,7 @@ import { finalize, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, type Deed, latest } from '../support/mission.js';
+import { all, anyWorker, latest } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -11,7 +11,7 @@ it('pulls an endless generator at most queueCapacity + size times while the work
   const held = gate();
   let pulled = 0;
   let returned = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       try {
         for (;;) {
@@ -42,7 +42,7 @@ it('is never further ahead of the results than the window, whatever the batches'
   let pulled = 0;
   let settled = 0;
   let furthest = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       for (; pulled < 5_000; ) {
         pulled++;
@@ -66,7 +66,7 @@ it('is never further ahead of the results than the window, whatever the batches'
 it('returns the source exactly once when the consumer has enough', async () => {
   let returned = 0;
   let pulled = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       try {
         for (;;) yield { do: 'echo', value: pulled++ };

@@ -4,7 +4,17 @@ import { config, take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, type Deed, fixture, latest, mission, report, until } from '../support/mission.js';
+import {
+  all,
+  anyWorker,
+  type Deed,
+  fixture,
+  latest,
+  mission,
+  report,
+  typedFixture,
+  until,
+} from '../support/mission.js';
 import { waitFor } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -62,7 +72,7 @@ describe('a scheduler in a thread of its own', () => {
   it('is asked for no more than the window while the workers are held, and released once when it is left', async () => {
     const held = gate();
     const count = counters();
-    const pool$ = workerPool<Deed, unknown>({
+    const pool$ = workerPool({
       scheduler: scheduler('gated', { log: count.log, gate: held.cells }),
       worker: anyWorker,
       size: 2,
@@ -80,7 +90,7 @@ describe('a scheduler in a thread of its own', () => {
   });
 
   it('says what it does', async () => {
-    const pool$ = workerPool<Deed, unknown>({
+    const pool$ = workerPool({
       scheduler: scheduler('slowly', { log: counters().log, upTo: 3 }),
       worker: anyWorker,
       size: 1,
@@ -101,7 +111,7 @@ describe('a scheduler in a thread of its own', () => {
 
   it('starts anew with each run', async () => {
     const count = counters();
-    const pool$ = workerPool<Deed, unknown>({
+    const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log, upTo: 10 }),
       worker: anyWorker,
       size: 1,
@@ -119,10 +129,8 @@ describe('a scheduler in a thread of its own', () => {
   });
 
   it('may be in one file with the solver', async () => {
-    const both = fixture('both.worker.mjs');
-    const results = await all(
-      workerPool<number, number>({ scheduler: fromThread<number>(both), worker: both, size: 1 }),
-    );
+    const both = typedFixture<number, number>('both.worker.mjs');
+    const results = await all(workerPool({ scheduler: fromThread<number>(both), worker: both, size: 1 }));
     expect(results).toEqual([2, 4, 6]);
   });
 
@@ -143,7 +151,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     'is released once, and awaited, by a consumer that has enough (%s)',
     async (kind) => {
       const count = counters();
-      const pool$ = workerPool<Deed, unknown>({
+      const pool$ = workerPool({
         scheduler: scheduler(kind, { log: count.log }),
         worker: anyWorker,
         size: 2,
@@ -157,7 +165,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 
   it('is released by drain(), and what it had given is finished', async () => {
     const count = counters();
-    const pool$ = workerPool<Deed, unknown>({
+    const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log }),
       worker: anyWorker,
       size: 2,
@@ -174,7 +182,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 
   it('that never comes back is ended by force after stopTimeout', async () => {
     const count = counters();
-    const pool$ = workerPool<Deed, unknown>({
+    const pool$ = workerPool({
       scheduler: scheduler('stuck', { log: count.log }),
       worker: anyWorker,
       size: 1,
@@ -190,7 +198,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 
   it('before its thread is there leaves nothing', async () => {
     const count = counters();
-    const pool$ = workerPool<Deed, unknown>({
+    const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log }),
       worker: anyWorker,
       size: 1,
@@ -203,7 +211,7 @@ describe('a scheduler in a thread that is stopped early', () => {
   it('tells what its finally throws to whoever hears unhandled errors', async () => {
     const unhandled: unknown[] = [];
     config.onUnhandledError = (error) => unhandled.push(error);
-    const pool$ = workerPool<Deed, unknown>({ scheduler: scheduler('throwsWhenReleased'), worker: anyWorker, size: 1 });
+    const pool$ = workerPool({ scheduler: scheduler('throwsWhenReleased'), worker: anyWorker, size: 1 });
     await all(pool$.pipe(take(1)));
     await stopped(pool$);
     await waitFor(() => expect(unhandled).toMatchObject([{ message: 'while releasing' }]));
@@ -212,7 +220,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 
 describe('on an open pool', () => {
   it('a stream completes when the thread of its scheduler is gone, and the pool goes on', async () => {
-    const pool = openPool<Deed, unknown>(anyWorker, { size: 1 });
+    const pool = openPool(anyWorker, { size: 1 });
     const count = counters();
     expect(await all(pool.solve(scheduler('slowly', { log: count.log, upTo: 3 })))).toEqual([0, 1, 2]);
     expect(count.released).toBe(1);
@@ -222,7 +230,7 @@ describe('on an open pool', () => {
   });
 
   it('close() waits for the thread of a stream that was left', async () => {
-    const pool = openPool<Deed, unknown>(anyWorker, { size: 1 });
+    const pool = openPool(anyWorker, { size: 1 });
     const count = counters();
     const gate = new Int32Array(new SharedArrayBuffer(4));
     expect(await all(pool.solve(scheduler('slowly', { log: count.log, gate })).pipe(take(3)))).toEqual([0, 1, 2]);

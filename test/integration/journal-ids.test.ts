@@ -37,7 +37,7 @@ describe('a task without an id', () => {
   });
 
   it('is among the outcomes', async () => {
-    await using pool = openPool<Task, Task>(inlineWorker((task) => task));
+    await using pool = openPool(inlineWorker<Task, Task>((task) => task));
     const journal = fileJournal(join(folder(), 'job.journal'));
     const outcomes = await lastValueFrom(
       pool.outcomes(range(2, 3), { id: throwing, journal, ordered: true }).pipe(toArray()),

@@ -47,7 +47,7 @@ async function mostAhead(
     ahead -= bytes.length;
     return id;
   });
-  const pool$ = workerPool<Job, number>({ size: 2, batch: 1, worker, scheduler: wrap(jobs()), ...options });
+  const pool$ = workerPool({ size: 2, batch: 1, worker, scheduler: wrap(jobs()), ...options });
   if (heldUntil > 0) pool$.pause();
   const ids = await all(pool$);
   expect(ids.sort((a, b) => a - b)).toEqual([...sizes.keys()]);
@@ -96,7 +96,7 @@ it('large tasks that wait for a retry do not hold up the others', async () => {
   const worker = inlineWorker(({ id }: Job) => (id < 20 ? Promise.reject(new Error('later')) : id));
   const scheduler = large(21).map((_, id) => ({ id, bytes: new Uint8Array(MEMORY) }));
   const retry = { attempts: 2, delay: 3_600_000 };
-  expect(await firstValueFrom(workerPool<Job, number>({ size: 2, worker, scheduler, retry }))).toBe(20);
+  expect(await firstValueFrom(workerPool({ size: 2, worker, scheduler, retry }))).toBe(20);
 });
 
 it('every task is solved, whatever the sizes and the limit', async () => {

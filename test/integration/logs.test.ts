@@ -5,7 +5,7 @@ import { type LogLine, openPool, workerPool } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, closed, type Deed, open, until } from '../support/mission.js';
+import { all, anyWorker, closed, open, until } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -128,7 +128,7 @@ describe('with several tasks at a time in a worker, a line names its own task', 
 });
 
 it('logs$ completes with the pool, whoever listens and whatever the option', async () => {
-  const pool = openPool<Deed, unknown>(anyWorker, { size: 1 });
+  const pool = openPool(anyWorker, { size: 1 });
   const during = all(pool.logs$);
   await pool.run({ do: 'echo' });
   await pool.close();
@@ -138,7 +138,7 @@ it('logs$ completes with the pool, whoever listens and whatever the option', asy
 
 it('logs$ of a mission goes on from run to run', async () => {
   const lines: string[] = [];
-  const results$ = workerPool<Deed, unknown>({
+  const results$ = workerPool({
     scheduler: [{ do: 'print', lines: ['hello'] }],
     worker: anyWorker,
     size: 1,

@@ -64,7 +64,7 @@ it('runs setup and teardown once in every worker, teardown before it completes',
 });
 
 it('goes through running, draining and stopped, and the quorum through idle to stopped', async () => {
-  const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(20), worker: anyWorker, size: 2 });
+  const pool$ = workerPool({ scheduler: echoes(20), worker: anyWorker, size: 2 });
   const phases: string[] = [];
   const quorums: Quorum[] = [];
   const watching = pool$.status$.subscribe(({ phase }) => phases.at(-1) === phase || phases.push(phase));
@@ -86,7 +86,7 @@ it('goes through running, draining and stopped, and the quorum through idle to s
 
 it('shares one run among its subscribers', async () => {
   let begun = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       begun++;
       yield* echoes(50);
@@ -101,14 +101,14 @@ it('shares one run among its subscribers', async () => {
 });
 
 it('starts a new run after the end if the scheduler can start again', async () => {
-  const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(5), worker: anyWorker, size: 1 });
+  const pool$ = workerPool({ scheduler: echoes(5), worker: anyWorker, size: 1 });
   expect(await all(pool$)).toHaveLength(5);
   expect(await all(pool$)).toHaveLength(5);
   expect(latest(pool$.status$)).toMatchObject({ pulled: 5, done: 5 });
 });
 
 it('refuses a second run of a scheduler that can be read only once', async () => {
-  const pool$ = workerPool<Deed, unknown>({ scheduler: echoes(5).values(), worker: anyWorker, size: 1 });
+  const pool$ = workerPool({ scheduler: echoes(5).values(), worker: anyWorker, size: 1 });
   expect(await all(pool$)).toHaveLength(5);
   const { failure } = await report(pool$);
   expect(failure?.error).toBeInstanceOf(SourceError);
@@ -117,7 +117,7 @@ it('refuses a second run of a scheduler that can be read only once', async () =>
 
 it('drain() takes no more, delivers what was taken, and completes', async () => {
   let pulled = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       for (;;) yield { do: 'echo', value: pulled++ };
     },
@@ -176,7 +176,7 @@ it('a slow processResult slows the scheduler: no more settled and untaken result
   let pulled = 0;
   let processed = 0;
   let furthest = 0;
-  const pool$ = workerPool<Deed, unknown>({
+  const pool$ = workerPool({
     *scheduler() {
       for (; pulled < 300; ) yield { do: 'echo', value: pulled++ };
     },

@@ -4,7 +4,7 @@ import { inlineNats } from 'rearguard/testing';
 import { ReplaySubject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
-import { all, type Deed, echoes, fixture, until, workersIn } from '../support/mission.js';
+import { all, type Deed, echoes, fixture, typedFixture, until, workersIn } from '../support/mission.js';
 
 const upTo = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
@@ -35,7 +35,7 @@ it.each([1, 4])('on a host with concurrency %i, nothing waits behind a blocked t
 describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   /** Opens a pool whose workers are all ready, and whose batches have grown. */
   async function warmPool(options: PoolOptions & { size: number }): Promise<Pool<Deed, unknown>> {
-    const pool = openPool<Deed, unknown>(fixture('neighbours.worker.mjs'), { isolation, ...options });
+    const pool = openPool(typedFixture<Deed, unknown>('neighbours.worker.mjs'), { isolation, ...options });
     onTestFinished(() => pool.terminate());
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
     await all(pool.solve(echoes(3_000)));

@@ -6,7 +6,7 @@ import {
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
-import { openPool, workerPool } from 'rearguard';
+import { openPool, type WorkerInput, workerPool } from 'rearguard';
 import { type InstrumentOptions, instrument, traced, tracedBatch } from 'rearguard/otel';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
 import { take } from 'rxjs';
@@ -21,7 +21,7 @@ interface Made {
   readonly parentId: string;
 }
 
-const worker = new URL('../fixtures/traced.worker.mjs', import.meta.url);
+const worker: WorkerInput<string, Made> = new URL('../fixtures/traced.worker.mjs', import.meta.url);
 const exporter = new InMemorySpanExporter();
 
 beforeEach(() => {
@@ -48,7 +48,7 @@ async function within<V>(name: string, work: () => Promise<V>): Promise<{ traceI
 
 describe('spans', () => {
   it('of a call join the trace of the caller, on both sides of the thread', async () => {
-    const pool = openPool<string, Made>(worker, { size: 2 });
+    const pool = openPool(worker, { size: 2 });
     instrument(pool, { name: 'sums' });
     const callers = await Promise.all([1, 2, 3, 4].map((n) => within(`caller ${n}`, () => pool.run('make'))));
     await pool.close();
@@ -62,7 +62,7 @@ describe('spans', () => {
   });
 
   it('of a stream join the trace of who subscribed, one for each task', async () => {
-    const pool$ = workerPool<string, Made>({ scheduler: ['a', 'b', 'c'], worker, size: 1 });
+    const pool$ = workerPool({ scheduler: ['a', 'b', 'c'], worker, size: 1 });
     instrument(pool$);
     const { traceId, spanId, value } = await within('subscriber', () => all(pool$));
     expect(spans().map(({ parentSpanContext }) => parentSpanContext?.spanId)).toEqual([spanId, spanId, spanId]);
@@ -74,7 +74,7 @@ describe('spans', () => {
   });
 
   it('of batches are one for what is handed out together', async () => {
-    const pool$ = workerPool<number, Made>({ scheduler: [1, 2, 3, 4, 5, 6], worker, size: 1, batch: 3 });
+    const pool$ = workerPool({ scheduler: [...'abcdef'], worker, size: 1, batch: 3 });
     instrument(pool$, { spans: 'batch' });
     const made = await all(pool$);
     const parents = spans().flatMap((span) =>
@@ -85,7 +85,7 @@ describe('spans', () => {
   });
 
   it('of attempts that fail say so, each one', async () => {
-    const pool = openPool<string, Made>(worker, { size: 1 });
+    const pool = openPool(worker, { size: 1 });
     instrument(pool);
     await expect(pool.run('throw', { retry: { attempts: 2 } })).rejects.toThrow('as told');
     await pool.close();
@@ -106,7 +106,7 @@ describe('spans', () => {
   });
 
   it('are none where none are wanted, and none once it was ended', async () => {
-    const pool = openPool<string, Made>(worker, { size: 1 });
+    const pool = openPool(worker, { size: 1 });
     instrument(pool, { spans: 'none' });
     const end = instrument(pool);
     await pool.run('make');
@@ -122,7 +122,7 @@ describe('metrics', () => {
     const metricExporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
     const reader = new PeriodicExportingMetricReader({ exporter: metricExporter, exportIntervalMillis: 2 ** 30 });
     const provider = new MeterProvider({ readers: [reader] });
-    const pool = openPool<string, Made>(worker, { size: 1 });
+    const pool = openPool(worker, { size: 1 });
     instrument(pool, { spans: 'none', meter: provider.getMeter('test'), name: 'sums' });
     await Promise.all(['make', 'make', 'make'].map((task) => pool.run(task)));
     await expect(pool.run('throw', { retry: { attempts: 3 } })).rejects.toThrow();
@@ -159,7 +159,7 @@ it.each([
   [{ tracer: {} }, 'tracer must be a Tracer of @opentelemetry/api: got {}'],
   [{ nam: 'x' }, 'unknown option "nam": did you mean "name"?'],
 ])('refuses %o', (options, message) => {
-  const pool$ = workerPool<string, Made>({ scheduler: [], worker });
+  const pool$ = workerPool({ scheduler: [], worker });
   expect(() => instrument({ status$: pool$.status$ })).toThrow('pool must be what openPool or workerPool returned');
   expect(() => instrument(pool$, options as InstrumentOptions)).toThrow(message);
 });

@@ -8,7 +8,7 @@ import { all, anyWorker, type Deed, expectConservation, latest } from '../suppor
 
 expectNothingLeftBehind();
 
-const open = (options = {}) => openPool<Deed, unknown>(anyWorker, { size: 2, ...options });
+const open = (options = {}) => openPool(anyWorker, { size: 2, ...options });
 const echoes = (count: number): Deed[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
 
 it('run resolves with the result and rejects with the error', async () => {
@@ -157,7 +157,7 @@ it('cancels a stream by its signal', async () => {
 it('solveWith solves on a pool, or with a crew of its own', async () => {
   await using pool = open();
   expect(await all(from(echoes(20)).pipe(solveWith(pool)))).toHaveLength(20);
-  expect(await all(from(echoes(20)).pipe(solveWith<Deed, unknown>(anyWorker, { size: 1 })))).toHaveLength(20);
+  expect(await all(from(echoes(20)).pipe(solveWith(anyWorker, { size: 1 })))).toHaveLength(20);
 });
 
 it('tells a task its attempt, id and worker', async () => {

@@ -1,4 +1,4 @@
-import { type DeadLetter, openPool, type SolveOptions, solveWith, workerPool } from 'rearguard';
+import { type DeadLetter, openPool, type SolveOptions, solveWith, type WorkerInput, workerPool } from 'rearguard';
 import { from, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Rerun } from '../../src/base/contract/pool-options.js';
@@ -12,8 +12,8 @@ interface Way {
   readonly [what: string]: unknown;
 }
 
-const worker = new URL('../fixtures/several.worker.mjs', import.meta.url);
-const open = (options = {}) => openPool<Way, unknown>(worker, { size: 4, ...options });
+const worker: WorkerInput<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
+const open = (options = {}) => openPool(worker, { size: 4, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const WAYS = ['numbers', 'later', 'observable', 'nested'];
 /** Tasks with 0 to 40 results each, produced in every way. */
@@ -40,7 +40,7 @@ describe('all results of a task, then those of the next', () => {
     pool = open({ concurrency: 2 });
     const options = { ordered: true, resultCapacity: 7 } as const;
     expect(await all(from(mixed).pipe(solveWith(pool, options)))).toEqual(inOrder);
-    expect(await all(workerPool<Way, unknown>({ scheduler: mixed, worker, size: 2, ...options }))).toEqual(inOrder);
+    expect(await all(workerPool({ scheduler: mixed, worker, size: 2, ...options }))).toEqual(inOrder);
     const iterated: unknown[] = [];
     for await (const result of pool.iterate(mixed, options)) iterated.push(result);
     expect(iterated).toEqual(inOrder);

@@ -1,4 +1,4 @@
-import { openPool, type SolveOptions, TaskError, workerPool } from 'rearguard';
+import { openPool, type SolveOptions, TaskError, type WorkerInput, workerPool } from 'rearguard';
 import { Subject, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -12,8 +12,8 @@ interface Way {
   readonly [what: string]: unknown;
 }
 
-const worker = new URL('../fixtures/several.worker.mjs', import.meta.url);
-const open = (options = {}) => openPool<Way, unknown>(worker, { size: 1, ...options });
+const worker: WorkerInput<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
+const open = (options = {}) => openPool(worker, { size: 1, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const newLog = (): Int32Array<SharedArrayBuffer> => new Int32Array(new SharedArrayBuffer(12));
 const sorted = (values: unknown[]): number[] => (values as number[]).sort((a, b) => a - b);
@@ -46,7 +46,7 @@ it('gives each of many tasks theirs', async () => {
 
 it('mixes with tasks of one result and with children', async () => {
   const results = await all(
-    workerPool<Way, unknown>({
+    workerPool({
       scheduler: [
         { way: 'one', value: 'single' },
         {

@@ -1,7 +1,7 @@
 import { openPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, fixture, latest } from '../support/mission.js';
+import { all, latest, typedFixture } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -10,7 +10,7 @@ interface Job {
   readonly way: unknown;
 }
 
-const open = () => openPool<Job, Job>(fixture('mixed-results.worker.mjs'), { size: 1 });
+const open = () => openPool(typedFixture<Job, Job>('mixed-results.worker.mjs'), { size: 1 });
 const jobs = (count: number): Job[] => Array.from({ length: count }, (_, id) => ({ id, way: null }));
 
 it('a task that differs from the thousands around it gets its own outcome', async () => {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { openPool, type Pool } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fixture } from '../support/mission.js';
+import { fixture, typedFixture } from '../support/mission.js';
 import { start } from '../support/programs.js';
 
 interface Command {
@@ -12,7 +12,7 @@ interface Command {
   readonly next: 'block' | 'crash' | 'return';
 }
 
-const worker = fixture('commands.worker.mjs');
+const worker = typedFixture<Command, void>('commands.worker.mjs');
 
 /** A command is connected for as long as it or its child runs. */
 async function listen(): Promise<{ port: string; started: Promise<Socket>; ended: Promise<unknown> }> {
@@ -34,7 +34,7 @@ describe.runIf(process.platform !== 'win32')('a command and its child end', () =
     ['when their worker crashes', 'crash', (_, call) => call],
   ])('%s', async (_, next, end) => {
     const { port, started, ended } = await listen();
-    const pool = openPool<Command, void>(worker, { size: 1, isolation: 'process', stopTimeout: 10 });
+    const pool = openPool(worker, { size: 1, isolation: 'process', stopTimeout: 10 });
     const call = pool.map([{ port, next }], { maxAttempts: 1 }).catch(() => undefined);
     await started;
     await end(pool, call);

@@ -7,12 +7,12 @@ import { openPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { all, closed, echoes, fixture, open, until } from '../support/mission.js';
+import { all, closed, echoes, fixture, open, typedFixture, until } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
 it('has threads, worker processes and other processes of its own', async () => {
-  const pool = openPool<{ do: string; [detail: string]: unknown }, unknown>(fixture('starts-others.worker.mjs'), {
+  const pool = openPool(typedFixture<{ do: string; [detail: string]: unknown }, unknown>('starts-others.worker.mjs'), {
     size: 1,
     isolation: 'process',
   });

@@ -1,4 +1,4 @@
-import type { Pool, PoolOptions, PoolStatus, Quorum, WorkerPool, WorkerPoolOptions } from 'rearguard';
+import type { Pool, PoolOptions, PoolStatus, Quorum, WorkerInput, WorkerPool, WorkerPoolOptions } from 'rearguard';
 import { openPool, workerPool } from 'rearguard';
 import { filter, firstValueFrom, lastValueFrom, type Observable, toArray } from 'rxjs';
 import { expect } from 'vitest';
@@ -7,8 +7,10 @@ import { isolation } from './isolation.js';
 /** A task for the worker of the fixtures. */
 export type Deed = { readonly do: string; readonly [detail: string]: unknown };
 
-export const anyWorker: URL = new URL('../fixtures/any.worker.mjs', import.meta.url);
+export const anyWorker: URL & WorkerInput<Deed, unknown> = new URL('../fixtures/any.worker.mjs', import.meta.url);
 export const fixture = (name: string): URL => new URL(`../fixtures/${name}`, import.meta.url);
+/** The fixtures are JavaScript, so a test that needs the types of a worker writes them here. */
+export const typedFixture = <T, R>(name: string): URL & WorkerInput<T, R> => fixture(name);
 
 /** How a mission ended. */
 export interface Report {
@@ -25,9 +27,7 @@ export async function mission(
   scheduler: WorkerPoolOptions<Deed, unknown>['scheduler'],
   options: Partial<WorkerPoolOptions<Deed, unknown>> = {},
 ): Promise<Report> {
-  return report(
-    workerPool<Deed, unknown>({ size: 2, isolation: isolation(), worker: anyWorker, ...options, scheduler }),
-  );
+  return report(workerPool({ size: 2, isolation: isolation(), worker: anyWorker, ...options, scheduler }));
 }
 
 /** Opens a pool of two workers that do what the tasks say. */

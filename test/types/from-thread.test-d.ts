@@ -47,6 +47,10 @@ workerPool({ scheduler: fromThread<number>(url), worker: (text: string) => text 
 // A file may be both.
 type Both = { tasks: typeof inline; solver: ReturnType<typeof exposeSolver<number, Date>> };
 const both: WorkerOf<Both> = url;
+declare const imported: WorkerOf<Both>;
+expectTypeOf(workerPool({ scheduler: fromThread(imported, 'path'), worker: imported })).toEqualTypeOf<
+  WorkerPool<Date>
+>();
 // @ts-expect-error: it has a scheduler alone
 workerPool({ scheduler: [1], worker: tasks });
 expectTypeOf(workerPool({ scheduler: fromThread(both, 'path'), worker: both })).toEqualTypeOf<WorkerPool<Date>>();

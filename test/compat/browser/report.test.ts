@@ -17,7 +17,7 @@ let browser: Browser;
 
 /** Writes the report of a run with as many tasks, one of which fails and one of which costs a worker. */
 async function write(name: string, count: number): Promise<void> {
-  const pool = openPool<unknown, unknown>(new URL('../../fixtures/any.worker.mjs', import.meta.url), {
+  const pool = openPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), {
     size: 2,
     logs: 'capture',
   });

@@ -14,5 +14,5 @@ instrument(pool);
 pool.solve((from) => [from], { journal: fileJournal('squares.journal') });
 showProgress(pool);
 report(pool, 'run.html');
-natsPool<number, number>({ connection: 'nats://127.0.0.1:4222', name: 'squares', scheduler: (from) => [from] });
+natsPool({ connection: 'nats://127.0.0.1:4222', name: 'squares', scheduler: (from) => [from] });
 bundleWorkers.esbuild({ inline: true });

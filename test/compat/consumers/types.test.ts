@@ -69,6 +69,8 @@ describe.each(Object.entries(COMPILERS))('TypeScript %s', (version, tsc) => {
       strict: true,
       skipLibCheck: false,
       noEmit: true,
+      // For `exported.ts`.
+      declaration: true,
       types: ['node'],
       typeRoots: [join(ROOT, 'node_modules/@types')],
       // `expectTypeOf` of Vitest comes from this package.

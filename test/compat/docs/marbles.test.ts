@@ -45,16 +45,14 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   'worker-pool': (film) => {
     const scheduler = film.show('scheduler', letters('abcd', 2));
     const worker = film.workers(2, { a: 5, b: 2, c: 4, d: 2 });
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 2, batch: 1 })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1 })).subscribe();
     return film.develop('Results come as they finish', 14);
   },
 
   backpressure: (film) => {
     const scheduler = pulled('abcdef', film.marbles('scheduler'));
     const worker = film.workers(1, { a: 4, b: 4, c: 4, d: 4, e: 4, f: 4 });
-    film
-      .show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, queueCapacity: 1, batch: 1 }))
-      .subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 1, batch: 1 })).subscribe();
     return film.develop('A task is taken when there is room for it', 28);
   },
 
@@ -62,7 +60,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const one$ = film.show('tasks', letters('abc', 1));
     const other$ = film.show('other tasks', letters('xy', 1).pipe(delay(1 * FRAME_MS)));
     const worker = film.workers(2, { a: 4, b: 4, c: 4, x: 4, y: 4 });
-    const pool = openPool<string, string>(worker, { size: 2, batch: 1 });
+    const pool = openPool(worker, { size: 2, batch: 1 });
     film.show('solve(tasks)', pool.solve(one$)).subscribe();
     film.show('solve(other)', pool.solve(other$)).subscribe();
     return film.develop('Two streams share one crew', 20);
@@ -71,7 +69,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   ordered: (film) => {
     const scheduler = film.show('scheduler', letters('abcd', 2));
     const worker = film.workers(2, { a: 7, b: 2, c: 2, d: 4 });
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 2, batch: 1, ordered: true })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1, ordered: true })).subscribe();
     return film.develop('ordered: in the order of their tasks', 16);
   },
 
@@ -79,7 +77,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abc', 2));
     const worker = film.workers(1, { a: 2, b: 2, c: 3 }, (task, attempt) => task === 'b' && attempt < 3);
     const retry = { attempts: 3, delay: (attempt: number) => 3 * attempt * FRAME_MS };
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, batch: 1, retry })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, retry })).subscribe();
     return film.develop('retry: b fails twice, and waits without a worker', 24);
   },
 
@@ -88,7 +86,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const worker = film.workers(1, { a: 2, b: 3, c: 3 }, (task) => task === 'b');
     const toDeadLetters = film.marbles('deadLetters');
     const deadLetters = { next: ({ task }: { task: string }) => toDeadLetters(task) };
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, batch: 1, deadLetters })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, deadLetters })).subscribe();
     return film.develop('deadLetters: the run goes on', 24);
   },
 
@@ -97,7 +95,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const worker = film.workers(1, { a: 2, b: 99, c: 3 });
     const letter = film.marbles('deadLetters');
     const options = { timeout: 5 * FRAME_MS, deadLetters: { next: ({ task }: { task: string }) => letter(task) } };
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, batch: 1, ...options })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, ...options })).subscribe();
     return film.develop('timeout: b is given up', 24);
   },
 
@@ -105,7 +103,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.marbles('scheduler');
     const call = film.marbles('drain()');
     const worker = film.workers(2, { a: 5, b: 4, c: 6, d: 5, e: 5, f: 5, g: 5 });
-    const pool$ = workerPool<string, string>({
+    const pool$ = workerPool({
       scheduler: pulled('abcdefghij', scheduler),
       worker,
       size: 2,
@@ -124,7 +122,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.marbles('scheduler');
     const call = film.marbles('unsubscribe()');
     const worker = film.workers(2, { a: 5, b: 4, c: 6, d: 5, e: 5, f: 5, g: 5 });
-    const pool$ = workerPool<string, string>({
+    const pool$ = workerPool({
       scheduler: pulled('abcdefghij', scheduler),
       worker,
       size: 2,
@@ -143,7 +141,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abcdefgh', 1));
     const worker = film.workers(1, { a: 5, b: 5, c: 5, d: 5, e: 5, f: 5, g: 5, h: 5 });
     const overflow = { strategy: 'drop-oldest', limit: 1 } as const;
-    const pool$ = workerPool<string, string>({ scheduler, worker, size: 1, queueCapacity: 1, batch: 1, overflow });
+    const pool$ = workerPool({ scheduler, worker, size: 1, queueCapacity: 1, batch: 1, overflow });
     film.show('pool$', pool$).subscribe();
     return film.develop("overflow: 'drop-oldest', limit 1", 24);
   },
@@ -152,7 +150,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abxc', 1));
     const worker = film.workers(2, { a: 4, b: 3, c: 2, x: 5 });
     const key = (task: string): string => (task === 'x' ? 'other' : 'same');
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 2, batch: 1, key })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1, key })).subscribe();
     return film.develop('key: a, b and c one at a time', 24);
   },
 
@@ -160,7 +158,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abxc', 1));
     const worker = film.workers(1, { a: 4, b: 3, c: 3, x: 3 });
     const priority = (task: string): number => (task === 'x' ? 1 : 0);
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, batch: 1, priority })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, priority })).subscribe();
     return film.develop('priority: x goes first of what waits', 24);
   },
 
@@ -168,7 +166,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abcde', 1));
     const worker = film.workers(2, { a: 2, b: 2, c: 2, d: 2, e: 2 });
     const rate = { limit: 2, perMs: 8 * FRAME_MS };
-    film.show('pool$', workerPool<string, string>({ scheduler, worker, size: 2, rate })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 2, rate })).subscribe();
     return film.develop('rate: no more than 2 in any 8', 24);
   },
 
@@ -185,9 +183,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
         tap({ next: given, complete: () => given('|') }),
       ),
     );
-    film
-      .show('pool$', workerPool<string, string>({ scheduler, worker, size: 1, queueCapacity: 2, batch: 1 }))
-      .subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 2, batch: 1 })).subscribe();
     return film.develop('fromDemand: no more than was asked for', 21);
   },
 

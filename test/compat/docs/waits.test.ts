@@ -87,7 +87,7 @@ function start(place: Place, ending: Ending): { end(): Promise<unknown>; termina
     pool$.pipe(stage).subscribe({ error: () => undefined });
     return { end: () => Promise.all([pool$.drain(), ended]), terminate: () => pool$.terminate() };
   }
-  const pool = openPool<number, number>(worker, crew);
+  const pool = openPool(worker, crew);
   const subscription = new Subscription(pull?.(pool, options));
   if (!pull)
     subscription.add(

@@ -188,7 +188,7 @@ describe('onOutcome', () => {
             payload: ({ data }) => data,
             key: ({ n }) => trips('key', n) ?? n,
             ...(saves && {
-              processResult(n) {
+              processResult(n: number) {
                 trips('save', n);
                 if (end === 'stuck' && n === at % specs.length) return new Promise<never>(() => undefined);
                 return pause()?.then(() => saved.push(n) && n) ?? (saved.push(n) && n);

@@ -51,7 +51,7 @@ const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
 function mission(scheduler: Scheduler<number>, options: Partial<WorkerPoolOptions<number, number>> = {}) {
   const dropped: number[] = [];
   const onDropped = (task: number) => void dropped.push(task);
-  const pool$ = workerPool<number, number>({ scheduler, worker, size: 1, queueCapacity: 8, onDropped, ...options });
+  const pool$ = workerPool({ scheduler, worker, size: 1, queueCapacity: 8, onDropped, ...options });
   return { pool$, dropped, run: collect(pool$) };
 }
 
@@ -156,7 +156,7 @@ describe('a drain', () => {
   });
 
   it('of an open pool lists them in the error of the stream, or completes it', async () => {
-    const pool = openPool<number, number>(worker, { size: 1, queueCapacity: 8 });
+    const pool = openPool(worker, { size: 1, queueCapacity: 8 });
     const [short, long] = [collect(pool.solve(range(0, 50))), collect(pool.solve(range(0, 2000)))];
     await settle(pool.close());
     expect([short.values.length, short.ending]).toEqual([50, 'complete']);
@@ -315,7 +315,7 @@ describe('a scheduler is closed', () => {
     });
 
     it('is thrown at a loop that breaks', async () => {
-      const pool = openPool<number, number>(worker, { size: 1 });
+      const pool = openPool(worker, { size: 1 });
       const loop = async () => {
         for await (const _ of pool.iterate(throwing)) break;
       };
@@ -472,7 +472,7 @@ describe('a stream that reads ahead', () => {
 describe('close', () => {
   it("with waiting: 'cancel' finishes only what runs", async () => {
     const slow = inlineWorker((n: number) => wait(1000).then(() => n));
-    const pool = openPool<number, number>(slow, { size: 2 });
+    const pool = openPool(slow, { size: 2 });
     const calls = Promise.allSettled([...counted(9)].map((n) => pool.run(n)));
     const { pool$, run } = mission(from(counted(9)), { worker: slow, size: 2 });
     await vi.advanceTimersByTimeAsync(500);
@@ -484,13 +484,13 @@ describe('close', () => {
   });
 
   it('refuses a wrong option, and stays open', async () => {
-    const pool = openPool<number, number>(worker, { size: 1 });
+    const pool = openPool(worker, { size: 1 });
     await expect(pool.close({ waiting: 'drop' as never })).rejects.toBeInstanceOf(OptionError);
     await settle(Promise.all([pool.run(1), pool.close()]));
   });
 
   it('says nothing while it makes progress, and names what it waits for once it does not', async () => {
-    const pool = openPool<number, number>(worker, { size: 1 });
+    const pool = openPool(worker, { size: 1 });
     collect(pool.solve(counted(11), { processResult: (n) => (n < 10 ? wait(4000) : new Promise(() => undefined)) }));
     void pool.close();
     await vi.advanceTimersByTimeAsync(40_000);
@@ -501,7 +501,7 @@ describe('close', () => {
   });
 
   it('settles with 1,200 workers', async () => {
-    const pool = openPool<number, number>(worker, { size: 1200 });
+    const pool = openPool(worker, { size: 1200 });
     await settle();
     await settle(pool.close());
     expect(pool.size).toBe(0);

@@ -46,8 +46,8 @@ describe('a task that fails when a signal comes', () => {
   });
 
   it.each(['cancel', 'finish'] as const)('is cancelled if its error comes first, with waiting: %s', async (waiting) => {
-    const pool = openPool<string, never>(
-      inlineWorker(() => Promise.reject(killed())),
+    const pool = openPool(
+      inlineWorker<string, never>(() => Promise.reject(killed())),
       { size: 1 },
     );
     drainOnSignals(pool, { signals, waiting });

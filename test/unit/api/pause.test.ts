@@ -19,7 +19,7 @@ function held(options = {}) {
       signal.addEventListener('abort', () => reject(signal.reason));
     });
   };
-  const pool = openPool<number, number>(solve, { size: 1, ...options });
+  const pool = openPool(solve, { size: 1, ...options });
   pools.push(pool);
   /** Releases the running tasks repeatedly. */
   const letGo = async (): Promise<void> => {

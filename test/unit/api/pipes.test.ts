@@ -10,6 +10,7 @@ import {
   pullFrom,
   solveWith,
   TaskError,
+  type WorkerInput,
   workerPool,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -149,11 +150,9 @@ describe('a pause reaches a pool', () => {
       const built: typeof import('rearguard') = createRequire(import.meta.url)('../../../dist/commonjs/index.cjs');
       expect(built.workerPool).not.toBe(workerPool);
       const { inlineWorker } = createRequire(import.meta.url)('../../../dist/commonjs/testing.cjs');
-      const worker = inlineWorker(takeTime);
+      const worker: WorkerInput<number, number> = inlineWorker(takeTime);
       await expectBounded((scheduler, slow) =>
-        (BETWEEN[name] as typeof later)(built.workerPool<number, number>({ scheduler, worker, ...SMALL })).pipe(
-          mapAsync(slow),
-        ),
+        (BETWEEN[name] as typeof later)(built.workerPool({ scheduler, worker, ...SMALL })).pipe(mapAsync(slow)),
       );
     },
   );
@@ -172,8 +171,8 @@ describe('a pause reaches a pool', () => {
 
   it('whose outcomes are all failures', async () => {
     const source = counted(COUNT);
-    const pool = openPool<number, number>(
-      inlineWorker(() => Promise.reject(new Error('no'))),
+    const pool = openPool(
+      inlineWorker<number, number>(() => Promise.reject(new Error('no'))),
       { queueCapacity: 8, size: 2 },
     );
     const end = stuck<unknown>();

@@ -171,8 +171,8 @@ describe('id', () => {
   });
 
   test('fails a task that gives several results, and says why', async () => {
-    const pool = openPool<string, string>(
-      inlineWorker(function* (task: string) {
+    const pool = openPool(
+      inlineWorker<string, string>(function* (task: string) {
         yield task;
       }),
     );

@@ -41,7 +41,7 @@ function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => 
   const worker = options.window
     ? inlineBatchWorker((tasks: number[], context) => tasks.map(async (task) => solve(task, context)), hooks)
     : inlineWorker(solve, hooks);
-  pools.push(openPool<number, unknown>(worker, options));
+  pools.push(openPool(worker, options));
   return pools.at(-1) as Pool<number, unknown>;
 }
 
@@ -85,7 +85,7 @@ describe('a sick worker', () => {
       if (workerId === 1) fail(seen.push(...tasks));
       return sleep(10).then(() => tasks);
     });
-    const pool = openPool<number, unknown>(worker, { size: 3, window: { size: 4 } });
+    const pool = openPool(worker, { size: 3, window: { size: 4 } });
     pools.push(pool);
     expect((await solveAll(pool, 80, { retry })).failed).toEqual([]);
     expect(seen).toEqual([...new Set(seen)]);

@@ -21,7 +21,7 @@ export async function open(options: OpenPoolOptions) {
     for (const child of task.split('>').slice(1)) enqueue(child);
     return task.toUpperCase();
   };
-  const pool = openPool<string, string>(inlineWorker(solve), options);
+  const pool = openPool(inlineWorker<string, string>(solve), options);
   await vi.advanceTimersByTimeAsync(10);
   return { pool, workers, begun: () => begun.join(' ') };
 }

@@ -31,8 +31,8 @@ describe('results that wait are bounded by their bytes', () => {
     function* several() {
       for (let n = 0; n < parts; n++) yield make();
     }
-    const pool = openPool<number, string>(
-      inlineWorker(() => (parts > 1 ? several() : make())),
+    const pool = openPool(
+      inlineWorker<number, string>(() => (parts > 1 ? several() : make())),
       { size: 2 },
     );
     const results = pool.iterate(counted(COUNT / parts), { resultBytes, ordered });
@@ -111,7 +111,7 @@ describe('a task that waits for its consumer', () => {
       seen.mostInWorker = Math.max(seen.mostInWorker, (running.get(workerId) ?? 0) + 1);
       return typeof task === 'number' ? 2 * task : rows(task.rows, workerId);
     });
-    const pool = openPool<Task, number>(worker, { size: 2, queueCapacity: 8, ...options });
+    const pool = openPool(worker, { size: 2, queueCapacity: 8, ...options });
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     onTestFinished(() => warnings.mockRestore());
     /** Begins a stream of rows, and reads only its first. */

@@ -20,8 +20,8 @@ function printingJob(solve: Solve<number, unknown>, options: Partial<WorkerPoolO
   const run = async (count: number) => {
     const printed: unknown[] = [];
     const failed: string[] = [];
-    const pool$ = workerPool<number, unknown>({
-      worker: inlineWorker(solve),
+    const pool$ = workerPool({
+      worker: inlineWorker<number, unknown>(solve),
       scheduler: upTo(count),
       id: String,
       size: 2,

@@ -87,8 +87,8 @@ describe('a pool that is closed while a stream is on', () => {
   }
 
   test('counts child tasks and failures', async () => {
-    const own = openPool<number, number>(
-      inlineWorker((n: number, { enqueue }) => {
+    const own = openPool(
+      inlineWorker<number, number>((n: number, { enqueue }) => {
         if (n % 2 === 0) throw new Error('even');
         if (n < 100) enqueue(n + 100);
         return n;
@@ -236,8 +236,8 @@ describe('a pool that a signal ends', () => {
     const gate = new Promise<void>((resolve) => {
       open = resolve;
     });
-    const own = openPool<number, number>(
-      inlineWorker(async (n: number) => {
+    const own = openPool(
+      inlineWorker<number, number>(async (n: number) => {
         begun.push(n);
         await gate;
         return n;

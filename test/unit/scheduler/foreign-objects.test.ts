@@ -51,10 +51,10 @@ const results = (scheduler: unknown, options: SolveOptions<unknown, unknown> = {
 /** Collects the results of one task whose solver returns `made`. */
 const given = (made: unknown, options: SolveOptions<unknown, unknown> = {}) =>
   lastValueFrom(
-    workerPool<unknown, unknown>({
+    workerPool({
       ...options,
       scheduler: [0],
-      worker: inlineWorker(() => made as Iterable<unknown>),
+      worker: inlineWorker<unknown, unknown>(() => made as Iterable<unknown>),
       size: 1,
     }).pipe(toArray()),
   );
@@ -119,8 +119,8 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
 
   it('is unsubscribed from when its task is cancelled', async () => {
     const observable = make([1], 'stays');
-    const pool = openPool<unknown, unknown>(
-      inlineWorker(() => observable as unknown as Iterable<unknown>),
+    const pool = openPool(
+      inlineWorker<unknown, unknown>(() => observable as unknown as Iterable<unknown>),
       { size: 1 },
     );
     await new Promise<void>((resolve) => {

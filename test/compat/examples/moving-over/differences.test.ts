@@ -1,14 +1,17 @@
 // What docs/start/moving-over says of rearguard. `npm run bench -- differences` tries what it says of the other pools.
-import { type OpenPoolOptions, openPool, type Pool, QueueFullError, TaskError } from 'rearguard';
+import { type OpenPoolOptions, openPool, type Pool, QueueFullError, TaskError, type WorkerInput } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { gate } from '../../../support/gate.js';
 
-const WORKER = new URL('../../../fixtures/moving-over/rearguard.worker.mjs', import.meta.url);
+const WORKER: WorkerInput<object, unknown> = new URL(
+  '../../../fixtures/moving-over/rearguard.worker.mjs',
+  import.meta.url,
+);
 
 /** A pool with one worker. */
 function rearguard(options?: OpenPoolOptions): Pool<object, unknown> {
-  const pool = openPool<object, unknown>(WORKER, { size: 1, ...options });
+  const pool = openPool(WORKER, { size: 1, ...options });
   onTestFinished(() => pool.close());
   return pool;
 }
