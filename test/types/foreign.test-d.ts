@@ -1,5 +1,5 @@
 import { openPool, type Pool, solveWith, type WorkerOf, type WorkerPool, workerPool } from 'rearguard';
-import { type HostsOf, openNatsPool } from 'rearguard/nats';
+import { type HostsOf, openNatsPool, serveWorkers } from 'rearguard/nats';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -48,6 +48,9 @@ expectTypeOf(openPool(workerOf<(n: number, radix?: number) => string>())).toEqua
 
 const name: HostsOf<(a: number, b: number) => string, true> = 'sums';
 expectTypeOf(openNatsPool({ connection: '', name }).run([1, 2])).toEqualTypeOf<Promise<string>>();
+serveWorkers({ connection: '', name, worker: add, spread: true });
+// @ts-expect-error: it needs spread
+serveWorkers({ connection: '', name, worker: add });
 
 // A promise of a handler, and the forms of CommonJS.
 type Length = (text: string) => number;

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { pid } from 'node:process';
 import { defaultSize, workerProtocols } from '#platform';
+import type { Openable } from '../../base/contract/named-solvers.js';
 import { connectorOf } from './connector-of.js';
 import { HostLifecycle } from './host/host-lifecycle.js';
 import type { WorkerHost } from './host/host-types.js';
@@ -24,7 +25,9 @@ import { checkSerializer } from './protocol/check-serializer.js';
  * @example
  * {@includeCode ../../../examples/many-machines/host.ts}
  */
-export function serveWorkers<T, R, S = unknown>(given: ServeWorkersOptions<T, R, S>): WorkerHost {
+export function serveWorkers<T, R, S = unknown, A extends boolean | undefined = boolean>(
+  given: ServeWorkersOptions<T, R, S> & { readonly spread?: A; readonly worker: Openable<S, A> },
+): WorkerHost {
   checkSerializer();
   const options = checkHost(given, { size: defaultSize() }, workerProtocols);
   const connector = connectorOf(options.connection);

@@ -26,12 +26,12 @@ export interface SolversModule<S> {
 // In what follows, `S` has a function for each solver of ours, and `{ args, result }` for each plain function.
 
 /** Stands for the task while `spread` is missing, so that the compiler says this text. */
-export type NeedsSpread = 'a function with several parameters needs the option spread: true';
+type NeedsSpread = 'a function with several parameters needs the option spread: true';
 /** Stands for the task while `solver` is missing. */
 type NeedsSolver = 'the worker has named solvers: choose one with the option solver';
 
 /** `Then` if no option is missing for the tasks `T`, else `Else`. `S` is asked first, because `T` may be generic. */
-export type IfUsable<S, T, Then, Else> = [keyof S] extends [never]
+type IfUsable<S, T, Then, Else> = [keyof S] extends [never]
   ? Then
   : [T] extends [never]
     ? Then
@@ -43,6 +43,15 @@ export type IfUsable<S, T, Then, Else> = [keyof S] extends [never]
 
 /** The worker `W`, or the text that says which option is missing for its tasks `T`. */
 export type Usable<W, S, T> = IfUsable<S, T, W, T>;
+
+/** Refuses a worker that could solve nothing without the option `spread`. */
+export type Openable<S, A> = [A] extends [true]
+  ? unknown
+  : [keyof S] extends [never]
+    ? unknown
+    : S[keyof S] extends { args: [unknown, unknown, ...unknown[]] }
+      ? NeedsSpread
+      : unknown;
 
 /** The task of a plain function with the parameters `A`, without `spread`. */
 export type NotSpread<A extends readonly unknown[]> = A extends readonly [unknown, unknown, ...unknown[]]

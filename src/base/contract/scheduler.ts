@@ -23,12 +23,15 @@ export interface DemandScheduler<T> {
  */
 type TasksOfTheWorker<T> = 'a scheduler of the tasks that the worker takes' & { readonly [name: PropertyKey]: T };
 
+/** An Observable, in a form that leaves the explanation to `TasksOfTheWorker`. On a tie, TypeScript 7 takes the later name. */
+type RxjsObservable<T> = Observable<T> & object;
+
 /** One stream of tasks. A Node `Readable` is included, as it is an `AsyncIterable`. */
 export type TaskSource<T> =
   | ThreadScheduler<T>
   | DemandScheduler<T>
   | InteropObservable<T>
-  | (Observable<T> & object)
+  | RxjsObservable<T>
   | ReadableStreamLike<T>
   | AsyncIterable<T>
   | Iterable<T>

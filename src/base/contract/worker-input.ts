@@ -91,7 +91,7 @@ type Members<M> = M extends
       [N in keyof M as unknown extends M[N]
         ? never
         : Awaited<M[N]> extends Callable
-          ? Exclude<N & string, 'default'>
+          ? Exclude<N & string, 'default' | 'then' | 'toJSON'>
           : never]: Awaited<M[N]>;
     };
 

@@ -1,5 +1,5 @@
 import { defaultSize, workerProtocols } from '#platform';
-import type { DefaultTask, NeedsSpread, OpenSolvers } from '../../base/contract/named-solvers.js';
+import type { DefaultTask, Openable, OpenSolvers } from '../../base/contract/named-solvers.js';
 import type { OpenPoolOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { clockOf, openLinks } from '../open-workers.js';
@@ -8,15 +8,6 @@ import { streams } from '../streams/result-streams.js';
 import { createPool } from '../topology.js';
 import { Pool } from './pool.js';
 import { reuse } from './shared-pool-hook.js';
-
-/** Refuses a worker that could solve nothing without the option `spread`. */
-type Openable<S, A> = [A] extends [true]
-  ? unknown
-  : [keyof S] extends [never]
-    ? unknown
-    : S[keyof S] extends { args: [unknown, unknown, ...unknown[]] }
-      ? NeedsSpread
-      : unknown;
 
 /**
  * Opens a pool that lives as long as the application. Use `run` for single tasks and `solve` or `outcomes` for streams
