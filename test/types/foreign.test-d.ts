@@ -43,6 +43,8 @@ openPool(add);
 workerPool({ scheduler: [[1, 2]], worker: add, spread: false });
 // @ts-expect-error: it needs spread
 pairs$.pipe(solveWith(add));
+void openPool(worker, { spread: undefined }).run('a');
+openPool<string, number>(url, { spread: undefined });
 // A parameter that is optional does not need it.
 expectTypeOf(openPool(workerOf<(n: number, radix?: number) => string>())).toEqualTypeOf<Pool<number, string>>();
 

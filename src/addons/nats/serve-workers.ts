@@ -26,7 +26,7 @@ import { checkSerializer } from './protocol/check-serializer.js';
  * {@includeCode ../../../examples/many-machines/host.ts}
  */
 export function serveWorkers<T, R, S = unknown, A extends boolean | undefined = boolean>(
-  given: ServeWorkersOptions<T, R, S> & { readonly spread?: A; readonly worker: Openable<S, A> },
+  given: ServeWorkersOptions<T, R, S> & { readonly spread?: A | undefined; readonly worker: Openable<S, A> },
 ): WorkerHost {
   checkSerializer();
   const options = checkHost(given, { size: defaultSize() }, workerProtocols);

@@ -8,7 +8,7 @@ import { Pool } from './pool.js';
 import { uncheckedWorkerPool } from './worker-pool.js';
 
 /** The options of a crew, unless the names `K` show an open pool, whose crew has started. */
-type CrewOptions<T, A, K> = { readonly spread?: A } & ('quorum$' extends K
+type CrewOptions<T, A, K> = { readonly spread?: A | undefined } & ('quorum$' extends K
   ? { readonly spread?: undefined }
   : PoolOptions<T>);
 

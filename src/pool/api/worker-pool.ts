@@ -79,7 +79,7 @@ export function workerPool<
     P,
     Takes<U, S, N, A>,
     Usable<WorkerInput<U, R, S>, S, TaskFor<U, S, N, A>>
-  > & { readonly spread?: A } & Choice<S, N> &
+  > & { readonly spread?: A | undefined } & Choice<S, N> &
     Given<K>,
 ): WorkerPool<NoInfer<P>> {
   return uncheckedWorkerPool(options);
