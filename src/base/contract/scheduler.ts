@@ -17,16 +17,26 @@ export interface DemandScheduler<T> {
   readonly fromDemand: (demand$: Observable<number>) => Observable<T>;
 }
 
+/**
+ * No value has this type. TypeScript explains a mismatch by the member of a union that shares the most property names
+ * with the value, and this one shares all. Without it, a generator of other tasks takes ten lines about iterators.
+ */
+type TasksOfTheWorker<T> = 'a scheduler of the tasks that the worker takes' & { readonly [name: PropertyKey]: T };
+
+/** An Observable, in a form that leaves the explanation to `TasksOfTheWorker`. On a tie, TypeScript 7 takes the later name. */
+type RxjsObservable<T> = Observable<T> & object;
+
 /** One stream of tasks. A Node `Readable` is included, as it is an `AsyncIterable`. */
 export type TaskSource<T> =
-  // TypeScript explains a mismatch by the last of these, so the most common one is last.
   | ThreadScheduler<T>
   | DemandScheduler<T>
   | InteropObservable<T>
-  | Observable<T>
+  | RxjsObservable<T>
   | ReadableStreamLike<T>
   | AsyncIterable<T>
-  | Iterable<T>;
+  | Iterable<T>
+  | T[]
+  | TasksOfTheWorker<NoInfer<T>>;
 
 /**
  * Where tasks come from: a stream of tasks, or a function that makes a new stream for every run. `from` is the number of

@@ -119,6 +119,10 @@ export interface SolverModule<T, R> {
   readonly isForeign?: true | undefined;
   /** @internal Its values need the serializers of threads.js on the main thread. */
   readonly isThreadsJs?: true | undefined;
-  /** Exists only as a type, never at run time. */
+  /**
+   * Exists only as a type.
+   *
+   * @hidden
+   */
   readonly [types]?: (task: T) => R;
 }

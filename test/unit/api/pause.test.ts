@@ -1,5 +1,6 @@
-import { openPool, type Pool, type Solve, type WorkerPool, workerPool } from 'rearguard';
+import { openPool, type Pool, type WorkerPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { all, expectConservation, latest, until } from '../../support/mission.js';
@@ -18,7 +19,7 @@ function held(options = {}) {
       signal.addEventListener('abort', () => reject(signal.reason));
     });
   };
-  const pool = openPool<number, number>(solve, { size: 1, ...options });
+  const pool = openPool(solve, { size: 1, ...options });
   pools.push(pool);
   /** Releases the running tasks repeatedly. */
   const letGo = async (): Promise<void> => {

@@ -1,5 +1,6 @@
-import { type OpenPoolOptions, openPool, type TaskContext } from 'rearguard';
+import { type OpenPoolOptions, openPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
 import { vi } from 'vitest';
 
 export const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -20,7 +21,7 @@ export async function open(options: OpenPoolOptions) {
     for (const child of task.split('>').slice(1)) enqueue(child);
     return task.toUpperCase();
   };
-  const pool = openPool<string, string>(inlineWorker(solve), options);
+  const pool = openPool(inlineWorker<string, string>(solve), options);
   await vi.advanceTimersByTimeAsync(10);
   return { pool, workers, begun: () => begun.join(' ') };
 }
