@@ -23,6 +23,7 @@ import { checkAll, milliseconds, or, type Rules, whole } from '../../platform/op
 import { CLOSED, withCause } from '../../quorum/early-end.js';
 import { takesTasks } from '../../quorum/pool-phase.js';
 import { callMarks } from '../calls/call-marks.js';
+import { mayRecordStack, nameCaller, type PromisedCall, rejectCall } from '../calls/caller-stack.js';
 import type { Ending, PoolCore } from '../pool-types.js';
 import { statusStream } from '../status/status-stream.js';
 import type { PausableObservable } from '../streams/pausable-observable.js';
@@ -161,7 +162,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * Never rejects.
    */
   get idle(): Promise<void> {
-    return this.core.idle();
+    // A call may be rejected one microtask late, and its caller must hear of that first.
+    return this.core.idle().then();
   }
 
   /**
@@ -199,7 +201,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * - `OptionError`: an option is unknown or invalid.
    * - the reason of the signal, or what `retry.when`, `retry.delay` or `onProgress` threw.
    *
-   * Results of child tasks are not returned.
+   * The stack of such an error names the caller of `run`. Results of child tasks are not returned.
    * @example
    * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
    */
@@ -207,11 +209,12 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     task: TaskFor<T, S, N>,
     options?: TaskOptions<TaskFor<T, S, N>> & Choice<S, N>,
   ): Promise<ResultFor<R, S, N>> {
-    return new Promise((resolve, reject) => {
+    const origin = mayRecordStack() ? new Error() : undefined;
+    return new Promise<ResultFor<R, S, N>>((resolve, reject) => {
       const checked = options === undefined ? NO_OPTIONS : this.check(options as TaskOptions);
       const { solver, signal, transfer, timeout, retry, maxAttempts, delay, on, onProgress } = checked;
       const inContext = (retry ?? onProgress) && captureContext();
-      this.core.call(task, {
+      const call: PromisedCall = {
         delay,
         label: on,
         progress: onProgress && ((value) => inContext?.(() => onProgress(value))),
@@ -223,8 +226,11 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
         marks: options && callMarks(checked),
         retryAfter: (task, thrown) => inContext?.(() => retryAfter(retry, task, thrown)),
         resolve: resolve as (value: unknown) => void,
-        reject,
-      });
+        reject: rejectCall,
+        rejectPromise: reject,
+        origin,
+      };
+      this.core.call(task, call);
     });
   }
 
@@ -349,7 +355,13 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
     options?: StreamOptions<T, R, S, N, P, M, K>,
   ): Promise<NoInfer<P>[]> {
-    return lastValueFrom(this.streams.inOrder(this.core, scheduler, options).pipe(toArray()));
+    const origin = new Error();
+    const results$ = this.streams.inOrder(this.core, scheduler, options).pipe(toArray());
+    try {
+      return await lastValueFrom(results$);
+    } catch (error) {
+      throw nameCaller(error, origin, options?.signal);
+    }
   }
 
   /**

@@ -1,0 +1,129 @@
+import { openPool, type Pool, RearguardError, TaskError } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { fixture } from '../support/mission.js';
+
+const worker = inlineWorker((task: string, { signal }) => {
+  if (task === 'throw') throw new RangeError('costs $& more');
+  return task === 'wait' ? new Promise((resolve) => signal.addEventListener('abort', resolve)) : task;
+});
+
+type AnyPool = Pool<string, unknown>;
+
+function closing<P extends Pick<AnyPool, 'terminate'>>(pool: P): P {
+  onTestFinished(() => pool.terminate());
+  return pool;
+}
+
+const open = (options = {}): AnyPool => closing(openPool(worker, { size: 1, ...options }));
+
+const errorOf = (call: Promise<unknown>): Promise<Error> =>
+  call.then(
+    () => expect.unreachable(),
+    (error) => error,
+  );
+
+let second = 0;
+
+/** Stops the date in a second of its own, in which so many calls were made already. */
+async function afterCalls(count: number): Promise<void> {
+  const date = vi.spyOn(Date, 'now').mockReturnValue(++second * 1_000);
+  onTestFinished(() => date.mockRestore());
+  const pool = open();
+  await Promise.all(Array.from({ length: count }, () => pool.run('')));
+}
+
+const closed = (): AnyPool => {
+  const pool = open();
+  void pool.close();
+  return pool;
+};
+
+const full = (): AnyPool => {
+  const pool = open({ maxQueue: 0 });
+  pool.run('wait').catch(() => undefined);
+  return pool;
+};
+
+const CALLS: [string, string, () => Promise<unknown>][] = [
+  ['TaskError', 'run', () => open().run('throw')],
+  ['TaskError', 'run with a signal', () => open().run('throw', { signal: new AbortController().signal })],
+  ['TaskError', 'run with retries', () => open().run('throw', { retry: { attempts: 2, delay: 0 } })],
+  [
+    'TaskError',
+    'call',
+    () => closing(openPool(inlineWorker({ parse: (text: string) => JSON.parse(text) }))).call.parse(''),
+  ],
+  ['TaskError', 'map', () => open().map(['', 'throw'])],
+  ['TaskTimeoutError', 'run', () => open().run('wait', { timeout: 1 })],
+  ['QueueFullError', 'run', () => full().run('')],
+  ['PoolClosedError', 'run', () => closed().run('')],
+  ['PoolClosedError', 'map', () => closed().map([''])],
+  ['OptionError', 'run', () => open().run('', { retry: { attempts: -1 } })],
+  ['OptionError', 'map', () => open().map([''], { retry: { attempts: -1 } })],
+];
+
+describe.each([
+  ['a call', 0],
+  ['one of thousands of calls in a second', 1_000],
+])('the error of %s', (_, count) => {
+  it.each(CALLS)('names who awaits it: %s of %s', async (name, _method, call) => {
+    await afterCalls(count);
+    async function checkout(): Promise<void> {
+      await call();
+    }
+    const error = await errorOf(checkout());
+    expect(error.name).toBe(name);
+    expect(error.stack).toContain(`: ${error.message}\n`);
+    expect(error.stack).toMatch(/at (async )?checkout /);
+  });
+
+  it('keeps the stack of what the application gave as the reason', async () => {
+    await afterCalls(count);
+    const pool = open();
+    const reasons = [new RearguardError('of a signal'), new Error('of terminate')];
+    const stacks = reasons.map(({ stack }) => stack);
+    const calls = [pool.run('', { signal: AbortSignal.abort(reasons[0]) }), pool.run('wait')].map(errorOf);
+    await pool.terminate(reasons[1]);
+    expect((await Promise.all(calls)).map(({ stack }) => stack)).toEqual(stacks);
+  });
+
+  it('is known to the caller when the pool is idle', async () => {
+    await afterCalls(count);
+    const pool = open();
+    let heard: unknown;
+    pool.run('throw').catch((error) => {
+      heard = error;
+    });
+    await pool.idle;
+    expect(heard).toBeInstanceOf(TaskError);
+  });
+});
+
+it('names callers that do not await, each in the error of its own call', async () => {
+  await afterCalls(0);
+  const pool = open();
+  const checkout = (): Promise<unknown> => pool.run('throw');
+  const refund = (): Promise<unknown> => pool.run('throw');
+  const [first, second] = await Promise.all([errorOf(checkout()), errorOf(refund())]);
+  expect(first.stack?.split('\n')[2]).toContain('at checkout ');
+  expect(second.stack?.split('\n')[2]).toContain('at refund ');
+});
+
+it('keeps the first caller in an error that is passed on to another call', async () => {
+  await afterCalls(0);
+  const pool = open();
+  const checkout = (): Promise<unknown> => pool.run('throw');
+  const error = await errorOf(pool.map([''], { processResult: checkout }));
+  expect(error.stack).toContain('at checkout ');
+});
+
+it.each([
+  ['WorkerLostError', 'any.worker.mjs'],
+  ['SpawnError', 'throws-at-start.worker.mjs'],
+])('names the caller in a %s', async (name, file) => {
+  await afterCalls(0);
+  const pool = closing(openPool<object, unknown>(fixture(file), { size: 1 }));
+  const checkout = (): Promise<unknown> => pool.run({ do: 'exit', code: 3 }, { maxAttempts: 1 });
+  expect(await errorOf(checkout())).toMatchObject({ name, stack: expect.stringContaining('at checkout ') });
+});
