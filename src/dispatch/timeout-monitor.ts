@@ -1,4 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
+import { debugging } from '#platform';
 import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import { DeadlineTimer } from './deadline-timer.js';
@@ -81,6 +82,7 @@ export class TimeoutMonitor {
       (worker) => config.running(worker),
       at,
       (since) => config.fair?.stoodStill(since, at) ?? 0,
+      () => config.fair && debugging?.suspends('timeout'),
     );
     for (const { worker, lease, ranMs } of expired) this.expire(worker, lease, ranMs, at);
     const before = this.suspected;

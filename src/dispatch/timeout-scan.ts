@@ -41,7 +41,7 @@ export interface TimeoutScanResult<T extends TimedTask = Task> {
  *
  * `running` returns the content of a worker's lease block, or undefined if there is none. `stoodStill` returns for how
  * many ms since a given time this thread could not receive messages. That time does not count against a worker, because
- * the whole machine may have stood still.
+ * the whole machine may have stood still. `isSuspended` is asked when a time limit is over: if it says so, the limit waits.
  */
 export function scanTimeouts<T extends TimedTask>(
   workers: readonly TimedWorker<T>[],
@@ -49,14 +49,17 @@ export function scanTimeouts<T extends TimedTask>(
   running: (worker: WorkerId) => readonly RunningLease[] | undefined,
   now: number,
   stoodStill: (since: number) => number = () => 0,
+  isSuspended: () => boolean | undefined = () => false,
 ): TimeoutScanResult<T> {
-  const scan = new TimeoutScan<T>(now, grace, stoodStill);
+  const scan = new TimeoutScan<T>(now, grace, stoodStill, isSuspended);
   for (const worker of workers) scan.scanWorker(worker, running(worker.id));
   return scan;
 }
 
 /** Times that differ by less, in ms, are the same. */
 const MIN_MS = 0.001;
+/** Time between two looks at a limit that is suspended, in ms. */
+const SUSPENDED_MS = 1_000;
 
 class TimeoutScan<T extends TimedTask> implements TimeoutScanResult<T> {
   readonly expired: { worker: WorkerId; lease: LeaseId; task: T; ranMs: number }[] = [];
@@ -65,8 +68,15 @@ class TimeoutScan<T extends TimedTask> implements TimeoutScanResult<T> {
   private readonly now: number;
   private readonly grace: number;
   private readonly stoodStill: (since: number) => number;
+  private readonly isSuspended: () => boolean | undefined;
 
-  constructor(now: number, grace: number, stoodStill: (since: number) => number) {
+  constructor(
+    now: number,
+    grace: number,
+    stoodStill: (since: number) => number,
+    isSuspended: () => boolean | undefined,
+  ) {
+    this.isSuspended = isSuspended;
     this.now = now;
     this.grace = grace;
     this.stoodStill = stoodStill;
@@ -97,8 +107,9 @@ class TimeoutScan<T extends TimedTask> implements TimeoutScanResult<T> {
 
   private scanTask(worker: TimedWorker<T>, lease: LeaseId, task: T, timeout: number, ranMs: number): void {
     const left = this.remainingMs(this.now - ranMs, timeout);
-    if (left <= 0) this.expired.push({ worker: worker.id, lease, task, ranMs });
-    else this.checkAgainAt(this.now + left);
+    if (left > 0) this.checkAgainAt(this.now + left);
+    else if (this.isSuspended()) this.checkAgainAt(this.now + SUSPENDED_MS);
+    else this.expired.push({ worker: worker.id, lease, task, ranMs });
   }
 
   /**
@@ -110,6 +121,7 @@ class TimeoutScan<T extends TimedTask> implements TimeoutScanResult<T> {
     const left = this.remainingMs(Math.max(task.leasedAt, worker.lastAnswerAt), limit);
     // If it starts now, it can reach its own time limit before that.
     if (left > 0) return this.checkAgainAt(this.now + Math.min(left, timeout));
+    if (this.isSuspended()) return this.checkAgainAt(this.now + SUSPENDED_MS);
     this.unresponsive.push({
       worker: worker.id,
       what: `was ended by force: it did not begin a task within ${limit} ms`,

@@ -245,7 +245,7 @@ export interface PoolOptions<T = unknown> {
   readonly policies?: readonly (() => QueuePolicy<T>)[] | undefined;
   /**
    * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
-   * is tried. Default 30,000.
+   * is tried. Default 30,000. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
    */
   readonly startTimeout?: number | undefined;
   /**
@@ -545,7 +545,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
   readonly overflow?: Overflow | undefined;
   /**
    * Maximum running time of one attempt in milliseconds, above 0. The time in the queue does not count. Default: no
-   * limit.
+   * limit. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
    *
    * When the time has passed, the attempt fails with a `TaskTimeoutError`, and `context.signal` is aborted. If the
    * solver does not give up within `PoolOptions.grace`, its worker is terminated and replaced, even if the solver

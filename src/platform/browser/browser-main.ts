@@ -4,6 +4,7 @@ import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import { nextTurn } from '../next-turn.js';
 import type { closestName as nearestInNode } from '../node/closest-name.js';
+import type { debugging as debuggingInNode } from '../node/inspector/debugging.js';
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
 import type { loadedSerializers as loadedSerializersInNode } from '../node/loader/threads-js-serializers.js';
@@ -225,6 +226,9 @@ export const openLogs: typeof openLogsInNode | undefined = undefined;
 
 /** A page cannot look up its modules. */
 export const loadedSerializers: typeof loadedSerializersInNode | undefined = undefined;
+
+/** A page cannot tell whether a debugger is open. */
+export const debugging: typeof debuggingInNode | undefined = undefined;
 
 /** Browsers have no processes. */
 export const carriers: typeof carriersInNode | undefined = undefined;

@@ -14,15 +14,6 @@ export const workerProtocols: readonly string[] = ['file:', 'data:'];
 /** Default number of workers: the number of processors that this process may use, including the limit of a container. */
 export const defaultSize = (): number => Math.min(availableParallelism(), cpuQuota() ?? Number.POSITIVE_INFINITY);
 
-/** Whether `NODE_ENV` is not `production`. If the process may not read it, as in Deno without `--allow-env`, it counts as not set. */
-export const isDevelopment = (): boolean => {
-  try {
-    return process.env.NODE_ENV !== 'production';
-  } catch {
-    return true;
-  }
-};
-
 /** Captures the current async context. The returned function runs callbacks in it. `AsyncLocalStorage.snapshot()` does the same, but costs 2.7 kB and 26 µs per call. */
 export function captureContext(): <R>(work: () => R) => R {
   const context = new AsyncResource('rearguard');
@@ -50,6 +41,7 @@ export { clockOrigin } from './clock-origin.js';
 export { closestName } from './closest-name.js';
 export { fileVersion } from './compiled-file.js';
 export { createSpinWait } from './create-spin-wait.js';
+export { debugging, isDevelopment } from './inspector/debugging.js';
 export { warnOfLowerLimit } from './inspector/heap-limit.js';
 export { lingeringThreads } from './lingering-threads.js';
 export { loadedSerializers } from './loader/threads-js-serializers.js';

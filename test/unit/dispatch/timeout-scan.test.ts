@@ -35,6 +35,22 @@ describe('what is due', () => {
     });
   });
 
+  test.each([
+    ['that has run too long', [running(0, 100)]],
+    ['that is not begun', []],
+  ])('is no task %s while the limits are suspended, which is looked at again', (_, cells) => {
+    const { state } = planned(100);
+    const scan = scanTimeouts(
+      timedWorkers(state),
+      0,
+      () => cells,
+      2 * NOW,
+      undefined,
+      () => true,
+    );
+    expect(scan).toMatchObject({ expired: [], unresponsive: [], nextAt: 2 * NOW + 1_000 });
+  });
+
   test('is a limit that is over but for the rounding of the times', () => {
     const planning = planned(0.2, 'a', false);
     for (const task of planning.worker(1).openLeases) if (task && task !== 'abandoned') task.leasedAt = 0.1;

@@ -58,6 +58,7 @@ vi.mock('../../../src/platform/threads-js/spawn-control.js', () => ({
 }));
 
 vi.mock('#platform', () => ({
+  debugging: undefined,
   warn: (message: string) => fake.warnings.push(message),
   afterThreadPoolWork: (then: () => void) => then(),
   startThread: (_source: unknown, _options: unknown, events: ThreadEvents) => {

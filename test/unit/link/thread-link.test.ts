@@ -90,6 +90,7 @@ vi.mock('../../../src/platform/threads-js/spawn-control.js', () => ({
 }));
 
 vi.mock('#platform', () => ({
+  debugging: undefined,
   clockOrigin: () => 1234,
   warnOfLowerLimit: () => undefined,
   afterThreadPoolWork: (then: () => void) => then(),

@@ -1,4 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
+import { debugging } from '#platform';
 import type { LeaseId, WorkerId } from '../../../base/contract/task.js';
 import { fairClock, wallClock } from '../../../platform/clocks.js';
 import {
@@ -37,6 +38,7 @@ export function timeLimits({ clock, crew, workers, grace, hasWindows, expired }:
       (id) => crew.running(id),
       now,
       (since) => fair?.stoodStill(since, now) ?? 0,
+      () => fair && debugging?.suspends('timeout'),
     );
     for (const { worker, lease, ranMs } of scan.expired) expired(workers.get(worker) as HostWorker, lease, ranMs);
     const before = suspected;

@@ -1,5 +1,5 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
-import { afterThreadPoolWork, openChannel, startThread } from '#platform';
+import { afterThreadPoolWork, debugging, openChannel, startThread } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type {
@@ -245,6 +245,7 @@ export class ThreadHandle<Down, Up> {
   private awaitStart(times: number): void {
     const { startTimeout } = this.config;
     this.setTimer(startTimeout, () => {
+      if (debugging?.suspends('startTimeout')) return this.awaitStart(times);
       const askedAt = this.config.clock.now();
       const reportTimeout = (wasBusy: boolean): void =>
         this.fail(startTimedOut({ startTimeout, times, progress: this.progress, wasBusy }, this.file));
@@ -267,7 +268,10 @@ export class ThreadHandle<Down, Up> {
     this.exitRequested = true;
     if (!this.connected && this.phase === 'starting') return this.endThread();
     this.port.post({ type: 'exit' });
-    this.setTimer(this.exitMs, () => this.endThread());
+    this.setTimer(this.exitMs, () => {
+      debugging?.warnOfForce();
+      this.endThread();
+    });
   }
 
   private endThread(): void {

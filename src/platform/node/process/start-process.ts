@@ -21,6 +21,7 @@ import { SpinWait } from '../../spin-wait.js';
 import { noticeOf } from '../../thread-notices.js';
 import { afterMessages } from '../after-messages.js';
 import { compiledFile } from '../compiled-file.js';
+import { type DebugPort, takeDebugPort } from '../inspector/debugging.js';
 import { loaderFor, warnOfUnknownKind } from '../loader/choose-loader.js';
 import { isOwnEntry, refuseEndlessNesting } from '../start/endless-nesting.js';
 import { type Surroundings, surroundingsOf } from '../start/surroundings.js';
@@ -43,6 +44,7 @@ class WorkerProcess implements WorkerCarrier {
   readonly leaseFile: LinkLeaseFile;
   /** Carries large messages. Undefined if the machine has no files in memory. */
   private messageFile: MessageFile | undefined;
+  private debugPort: DebugPort | undefined;
   /** Undefined unless it has started. */
   private child: ChildProcess | undefined;
   private frame: (message: unknown) => void = () => undefined;
@@ -85,9 +87,11 @@ class WorkerProcess implements WorkerCarrier {
     const leases = this.leaseFile.open();
     const messages = openMessageFile();
     this.messageFile = messages === undefined ? undefined : new MessageFile(messages, 'pool');
+    this.debugPort = takeDebugPort(surroundings);
+    const flags = [...surroundings.flags, ...(this.debugPort?.flags ?? [])];
     let child: ChildProcess;
     try {
-      child = start(file, options, surroundings, [leases, messages ?? 'ignore']);
+      child = start(file, options, { ...surroundings, flags }, [leases, messages ?? 'ignore']);
     } catch (error) {
       this.closeFiles();
       throw error;
@@ -115,6 +119,7 @@ class WorkerProcess implements WorkerCarrier {
   private closeFiles(): void {
     this.leaseFile.close();
     this.messageFile?.close();
+    this.debugPort?.release();
   }
 
   private post(message: unknown): void {

@@ -14,6 +14,8 @@ export function newThread(url: URL, options: ThreadOptions): Worker {
 
   const surroundings = surroundingsOf(options, false);
   const { env } = surroundings;
+  // Node adds it to the `env` of a process, but not to that of a thread.
+  if (options.env && process.env.NODE_V8_COVERAGE) env.NODE_V8_COVERAGE ??= process.env.NODE_V8_COVERAGE;
   let { flags } = surroundings;
   const passesEnv = options.env || !isPresentEnv(env);
   const passesFlags = options.execArgv || printFlags(flags) !== printFlags(inheritedFlags(process.execArgv));

@@ -1,0 +1,79 @@
+import process from 'node:process';
+import { warnOnce } from '../process-warnings.js';
+import { attempt, type Flag, nameOf, parseFlags, toFlags } from '../start/flag-paths.js';
+import type { Surroundings } from '../start/surroundings.js';
+
+/** Whether `NODE_ENV` is not `production`. If the process may not read it, as in Deno without `--allow-env`, it counts as not set. */
+export const isDevelopment = (): boolean => attempt(() => process.env.NODE_ENV) !== 'production';
+
+const isNode = (): boolean => !process.versions.bun && !process.versions.deno;
+
+const OPENS = /^--inspect(-brk|-wait)?$/;
+const isForInspector = (flag: Flag): boolean => OPENS.test(nameOf(flag)) || nameOf(flag) === '--inspect-port';
+
+/** Returns the port that flags open for a debugger, if they open one. */
+function portOf(flags: readonly Flag[]): number | undefined {
+  if (!flags.some((flag) => OPENS.test(nameOf(flag)))) return undefined;
+  const ports = flags.flatMap((flag) => /[=:](\d+)$/.exec(flag.join('='))?.[1] ?? []);
+  return Number(ports.at(-1) ?? 9229);
+}
+
+/** The flags that open a worker process for a debugger. */
+export interface DebugPort {
+  readonly port: number;
+  readonly flags: readonly Flag[];
+  /** Call it when the process has ended. */
+  release(): void;
+}
+
+const taken = new Set<DebugPort>();
+
+/**
+ * Gives a worker process the flags for a debugger that it or this process has, with a port of its own. As in
+ * `node:cluster`, the ports follow that of this process. A replacement gets the port of the worker that has ended.
+ */
+export function takeDebugPort({ flags, env }: Pick<Surroundings, 'flags' | 'env'>): DebugPort | undefined {
+  if (!isNode()) return undefined;
+  const own = [...parseFlags(process.env.NODE_OPTIONS), ...toFlags(process.execArgv)].filter(isForInspector);
+  const all = [...own, ...[...parseFlags(env.NODE_OPTIONS), ...flags].filter(isForInspector)];
+  let port = portOf(all);
+  if (port === undefined) return undefined;
+  const used = [portOf(own), ...[...taken].map((other) => other.port)];
+  // 0 lets the system choose.
+  while (port > 0 && used.includes(port)) port = (port + 1) % 2 ** 16;
+  const entry: DebugPort = {
+    port,
+    flags: [...all, [`--inspect-port=${port}`]],
+    release: () => void taken.delete(entry),
+  };
+  taken.add(entry);
+  return entry;
+}
+
+/** Node does not say whether a worker is paused, only whether a debugger could pause it. */
+const isDebugged = (): boolean =>
+  taken.size > 0 || (isNode() && attempt(() => process.getBuiltinModule('node:inspector').url()) !== undefined);
+
+/** What a pool does about workers that may stand at a breakpoint. */
+interface Debugging {
+  /** Whether a limit that is over has to wait. In production it does not: a debugger may be opened there to look at a hang. */
+  suspends(limit: 'startTimeout' | 'timeout'): boolean;
+  /** Called when a worker is ended that has not answered. */
+  warnOfForce(): void;
+}
+
+export const debugging: Debugging = {
+  suspends(limit) {
+    if (!isDebugged()) return false;
+    const suspends = isDevelopment();
+    const what = suspends ? 'It gets more time, unless NODE_ENV is production' : 'NODE_ENV is production, so it fails';
+    warnOnce('REARGUARD_DEBUGGER', () => `A worker has exceeded its ${limit}, perhaps at a breakpoint. ${what}.`);
+    return suspends;
+  },
+  warnOfForce() {
+    if (isDebugged()) warnOnce('REARGUARD_DEBUGGER_FORCE', () => FORCED);
+  },
+};
+
+const FORCED =
+  'A worker was ended by force, perhaps at a breakpoint: it was told to give up a task or to stop, and did not. See stopTimeout and grace.';

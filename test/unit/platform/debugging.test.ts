@@ -1,0 +1,60 @@
+import inspector from 'node:inspector';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { debugging, takeDebugPort } from '../../../src/platform/node/inspector/debugging.js';
+import { toFlags } from '../../../src/platform/node/start/flag-paths.js';
+import { closed, open } from '../../support/mission.js';
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+function take(execArgv: string[] = [], NODE_OPTIONS?: string): ReturnType<typeof takeDebugPort> {
+  const taken = takeDebugPort({ flags: toFlags(execArgv), env: { NODE_OPTIONS } });
+  onTestFinished(() => taken?.release());
+  return taken;
+}
+
+describe('the port of a worker process', () => {
+  it.each([
+    ['--inspect', [], 9230],
+    ['--inspect-brk=0.0.0.0', [], 9230],
+    ['--inspect-wait=[::1]:7000', [], 7001],
+    ['--inspect --inspect-port 7000', [], 7001],
+    ['--inspect=0', [], 0],
+    ['--inspect=65535', [], 0],
+    ['--inspect', ['--inspect=7000'], 7000],
+    ['', ['--inspect'], 9229],
+    ['--inspect-port=7000 --inspect-publish-uid=http', [], undefined],
+  ])('under "%s" with the execArgv %j is %s', (own, execArgv, port) => {
+    vi.stubEnv('NODE_OPTIONS', own);
+    expect(take(execArgv)?.port).toBe(port);
+  });
+
+  it('is the lowest that no other worker has', () => {
+    const next = (): ReturnType<typeof take> => take([], '--inspect=7000');
+    const [first, second] = [next(), next()];
+    first?.release();
+    expect([first, second, next(), next()].map((taken) => taken?.port)).toEqual([7000, 7001, 7000, 7002]);
+  });
+});
+
+it('keeps the time limits, and says nothing, without a debugger', () => {
+  const warn = vi.spyOn(process, 'emitWarning');
+  expect(debugging.suspends('timeout')).toBe(false);
+  debugging.warnOfForce();
+  expect(warn).not.toHaveBeenCalled();
+});
+
+it('keeps them in production, and says that a debugger may be the reason', async () => {
+  vi.stubEnv('NODE_ENV', 'production');
+  vi.spyOn(inspector, 'url').mockReturnValue('ws://127.0.0.1:9229/');
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const pool = open({ size: 1, grace: 0 });
+  await expect(pool.run({ do: 'spin' }, { timeout: 20 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
+  await closed(pool);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    'A worker has exceeded its timeout, perhaps at a breakpoint. NODE_ENV is production, so it fails.',
+    expect.stringContaining('ended by force, perhaps at a breakpoint'),
+  ]);
+});
