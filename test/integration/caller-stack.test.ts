@@ -1,6 +1,7 @@
 import { openPool, type Pool, RearguardError, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { mayRecordStack } from '../../src/pool/calls/caller-stack.js';
 import { fixture } from '../support/mission.js';
 
 const worker = inlineWorker((task: string, { signal }) => {
@@ -23,14 +24,15 @@ const errorOf = (call: Promise<unknown>): Promise<Error> =>
     (error) => error,
   );
 
-let second = 0;
+let shifts = 0;
 
-/** Stops the date in a second of its own, in which so many calls were made already. */
-async function afterCalls(count: number): Promise<void> {
-  const date = vi.spyOn(Date, 'now').mockReturnValue(++second * 1_000);
+/** Moves the date to the start of a second of its own, in which so many calls were made already. */
+function afterCalls(count: number): void {
+  const { now } = Date;
+  const shift = ++shifts * 1e6 - (now() % 1_000);
+  const date = vi.spyOn(Date, 'now').mockImplementation(() => now() + shift);
   onTestFinished(() => date.mockRestore());
-  const pool = open();
-  await Promise.all(Array.from({ length: count }, () => pool.run('')));
+  for (let i = 0; i < count; i++) mayRecordStack();
 }
 
 const closed = (): AnyPool => {
@@ -68,7 +70,7 @@ describe.each([
   ['one of thousands of calls in a second', 1_000],
 ])('the error of %s', (_, count) => {
   it.each(CALLS)('names who awaits it: %s of %s', async (name, _method, call) => {
-    await afterCalls(count);
+    afterCalls(count);
     async function checkout(): Promise<void> {
       await call();
     }
@@ -79,7 +81,7 @@ describe.each([
   });
 
   it('keeps the stack of what the application gave as the reason', async () => {
-    await afterCalls(count);
+    afterCalls(count);
     const pool = open();
     const reasons = [new RearguardError('of a signal'), new Error('of terminate')];
     const stacks = reasons.map(({ stack }) => stack);
@@ -89,7 +91,7 @@ describe.each([
   });
 
   it('is known to the caller when the pool is idle', async () => {
-    await afterCalls(count);
+    afterCalls(count);
     const pool = open();
     let heard: unknown;
     pool.run('throw').catch((error) => {
@@ -101,7 +103,7 @@ describe.each([
 });
 
 it('names callers that do not await, each in the error of its own call', async () => {
-  await afterCalls(0);
+  afterCalls(0);
   const pool = open();
   const checkout = (): Promise<unknown> => pool.run('throw');
   const refund = (): Promise<unknown> => pool.run('throw');
@@ -111,7 +113,7 @@ it('names callers that do not await, each in the error of its own call', async (
 });
 
 it('keeps the first caller in an error that is passed on to another call', async () => {
-  await afterCalls(0);
+  afterCalls(0);
   const pool = open();
   const checkout = (): Promise<unknown> => pool.run('throw');
   const error = await errorOf(pool.map([''], { processResult: checkout }));
@@ -122,7 +124,7 @@ it.each([
   ['WorkerLostError', 'any.worker.mjs'],
   ['SpawnError', 'throws-at-start.worker.mjs'],
 ])('names the caller in a %s', async (name, file) => {
-  await afterCalls(0);
+  afterCalls(0);
   const pool = closing(openPool<object, unknown>(fixture(file), { size: 1 }));
   const checkout = (): Promise<unknown> => pool.run({ do: 'exit', code: 3 }, { maxAttempts: 1 });
   expect(await errorOf(checkout())).toMatchObject({ name, stack: expect.stringContaining('at checkout ') });

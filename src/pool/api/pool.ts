@@ -23,7 +23,7 @@ import { checkAll, milliseconds, or, type Rules, whole } from '../../platform/op
 import { CLOSED, withCause } from '../../quorum/early-end.js';
 import { takesTasks } from '../../quorum/pool-phase.js';
 import { callMarks } from '../calls/call-marks.js';
-import { mayRecordStack, nameCaller, type PromisedCall, rejectCall } from '../calls/caller-stack.js';
+import { checkForCaller, mayRecordStack, nameCaller, type PromisedCall, rejectCall } from '../calls/caller-stack.js';
 import type { Ending, PoolCore } from '../pool-types.js';
 import { statusStream } from '../status/status-stream.js';
 import type { PausableObservable } from '../streams/pausable-observable.js';
@@ -211,7 +211,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   ): Promise<ResultFor<R, S, N>> {
     const origin = mayRecordStack() ? new Error() : undefined;
     return new Promise<ResultFor<R, S, N>>((resolve, reject) => {
-      const checked = options === undefined ? NO_OPTIONS : this.check(options as TaskOptions);
+      const checked = options === undefined ? NO_OPTIONS : checkForCaller(this.check, options as TaskOptions);
       const { solver, signal, transfer, timeout, retry, maxAttempts, delay, on, onProgress } = checked;
       const inContext = (retry ?? onProgress) && captureContext();
       const call: PromisedCall = {
@@ -356,9 +356,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     options?: StreamOptions<T, R, S, N, P, M, K>,
   ): Promise<NoInfer<P>[]> {
     const origin = new Error();
-    const results$ = this.streams.inOrder(this.core, scheduler, options).pipe(toArray());
     try {
-      return await lastValueFrom(results$);
+      return await lastValueFrom(this.streams.inOrder(this.core, scheduler, options).pipe(toArray()));
     } catch (error) {
       throw nameCaller(error, origin, options?.signal);
     }

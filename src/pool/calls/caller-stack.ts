@@ -35,6 +35,15 @@ export function nameCaller(error: unknown, origin: Error, signal: AbortSignal | 
   return error;
 }
 
+/** Checks the options of a call. A rule throws so far down that its ten frames end before the caller. */
+export function checkForCaller<O, C>(check: (options: O) => C, options: O): C {
+  try {
+    return check(options);
+  } catch (error) {
+    throw nameCaller(error, new Error(), undefined);
+  }
+}
+
 /** A call with what `rejectCall` needs. Fields are cheaper than a closure for each call. */
 export interface PromisedCall extends Call {
   /** Undefined if the call has recorded no stack. */

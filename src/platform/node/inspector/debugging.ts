@@ -8,6 +8,8 @@ export const isDevelopment = (): boolean => attempt(() => process.env.NODE_ENV) 
 
 const isNode = (): boolean => !process.versions.bun && !process.versions.deno;
 
+const isOpen = (): boolean => isNode() && attempt(() => process.getBuiltinModule('node:inspector').url()) !== undefined;
+
 const OPENS = /^--inspect(-brk|-wait)?$/;
 const isForInspector = (flag: Flag): boolean => OPENS.test(nameOf(flag)) || nameOf(flag) === '--inspect-port';
 
@@ -36,6 +38,8 @@ export function takeDebugPort({ flags, env }: Pick<Surroundings, 'flags' | 'env'
   if (!isNode()) return undefined;
   const own = [...parseFlags(process.env.NODE_OPTIONS), ...toFlags(process.execArgv)].filter(isForInspector);
   const all = [...own, ...[...parseFlags(env.NODE_OPTIONS), ...flags].filter(isForInspector)];
+  // Without a flag, VS Code may pass over a process whose entry is in `node_modules`, as the loader is.
+  if (portOf(all) === undefined && env.VSCODE_INSPECTOR_OPTIONS && isOpen()) all.push(['--inspect=0']);
   let port = portOf(all);
   if (port === undefined) return undefined;
   const used = [portOf(own), ...[...taken].map((other) => other.port)];
@@ -51,8 +55,7 @@ export function takeDebugPort({ flags, env }: Pick<Surroundings, 'flags' | 'env'
 }
 
 /** Node does not say whether a worker is paused, only whether a debugger could pause it. */
-const isDebugged = (): boolean =>
-  taken.size > 0 || (isNode() && attempt(() => process.getBuiltinModule('node:inspector').url()) !== undefined);
+const isDebugged = (): boolean => taken.size > 0 || isOpen();
 
 /** What a pool does about workers that may stand at a breakpoint. */
 interface Debugging {
