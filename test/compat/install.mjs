@@ -17,6 +17,7 @@ const NEEDS = {
   addons: { packages: ['addons'] },
   brokers: { system: ['rabbitmq-server', 'redis-server', 'postgresql'] },
   browser: { system: ['chromium', 'firefox'] },
+  clients: { packages: ['clients'] },
   consumers: { packages: ['consumers', 'runtimes'], system: ['linux', 'chromium'] },
   docs: {},
   examples: { system: ['redis-server', 'parallel', 'jq'] },

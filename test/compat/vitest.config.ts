@@ -4,7 +4,18 @@ import { alias } from '../../vitest.config.js';
 import { ROOT, tier } from '../support/tiers.js';
 
 /** One for each folder. Those with the longest files come first. */
-const PROJECTS = ['runtimes', 'consumers', 'addons', 'browser', 'frameworks', 'brokers', 'package', 'docs', 'examples'];
+const PROJECTS = [
+  'runtimes',
+  'consumers',
+  'addons',
+  'browser',
+  'frameworks',
+  'brokers',
+  'package',
+  'clients',
+  'docs',
+  'examples',
+];
 
 export default defineConfig({
   root: ROOT,

@@ -1,0 +1,24 @@
+// Takes the place of workerpool, as far as mocha uses it: `node --require ./workerpool.cjs …`. Workers inherit the flag.
+const { availableParallelism } = require('node:os');
+const { pathToFileURL } = require('node:url');
+
+function pool(file, { maxWorkers }) {
+  const options = { size: maxWorkers, isolation: 'process', checkClones: false };
+  const own = require('rearguard').openPool(pathToFileURL(file), options);
+  return {
+    exec: (solver, args) => own.run(args, { solver }).catch((error) => Promise.reject(error.cause ?? error)),
+    terminate: (force) => (force ? own.terminate() : own.close({ waiting: 'cancel' })),
+    stats: () => ({ totalWorkers: own.size, pendingTasks: own.queued }),
+  };
+}
+
+const worker = ({ run }) =>
+  require('rearguard/worker').exposeSolvers({
+    run(args, { workerId }) {
+      process.env.MOCHA_WORKER_ID = workerId - 1;
+      return run(...args);
+    },
+  });
+
+const exported = { pool, worker, cpus: availableParallelism(), isMainThread: false };
+require.cache[require.resolve('workerpool')] = { loaded: true, exports: exported };

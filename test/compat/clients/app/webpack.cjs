@@ -1,0 +1,19 @@
+const TerserPlugin = require('terser-webpack-plugin');
+const webpack = require('webpack');
+
+// A worker calls it for each comment.
+const comments = (_node, { value }) => {
+  globalThis.killOnce?.();
+  return value.startsWith('!');
+};
+
+webpack(
+  {
+    mode: 'production',
+    devtool: 'source-map',
+    entry: { sum: './scripts/sum.js', greet: './scripts/greet.js' },
+    output: { path: `${__dirname}/out` },
+    optimization: { minimizer: [new TerserPlugin({ parallel: 2, terserOptions: { format: { comments } } })] },
+  },
+  (error, stats) => console.log(error ?? stats.toString({ all: false, assets: true, errors: true, warnings: true })),
+);
