@@ -44,6 +44,8 @@ async function attach(target: string): Promise<{ readonly hit: Promise<Resume> }
   const send: Send = (method, params) => client.send(method, params).catch(() => undefined);
   client.on('NodeRuntime.waitingForDisconnect', () => void client.close());
   send('NodeRuntime.notifyWhenWaitingForDisconnect', { enabled: true });
+  // Its port may be open before it waits.
+  client.on('NodeRuntime.waitingForDebugger', () => void send('Runtime.runIfWaitingForDebugger'));
   send('NodeWorker.enable', { waitForDebuggerOnStart: true });
   const hit = new Promise<Resume>((resolve) => {
     const threads = new Map<string, (pause: Message) => void>();
@@ -58,6 +60,7 @@ async function attach(target: string): Promise<{ readonly hit: Promise<Resume> }
       if (method === 'Debugger.paused') threads.get(sessionId)?.(params);
     });
     client.on('Debugger.paused', debug(send, resolve));
+    send('NodeRuntime.enable');
   });
   return { hit };
 }
@@ -89,7 +92,7 @@ describe('a breakpoint', () => {
 
   it.each([
     ['--inspect-brk', './own.worker.js', ['--inspect-brk=0'], {}],
-    ['NODE_OPTIONS', './plain.js', [], { NODE_OPTIONS: '--inspect-brk=0' }],
+    ['NODE_OPTIONS', './plain.js', [], { NODE_OPTIONS: '--inspect-wait=0' }],
     ['auto attach', './plain.js', [], autoAttach],
   ])('is hit in a process with %s', async (_, worker, flags, env) => {
     const program = launch(flags, worker, { isolation: 'process', timeout: 100, grace: 0 }, env);
@@ -103,6 +106,14 @@ describe('a breakpoint', () => {
     (await (await attach(await addressOf(program, 0))).hit)();
     expect(await program.ended).toMatchObject({ code: 0, stdout: '42\n' });
   });
+});
+
+it('ends a process that waits for a debugger when its program is killed', async () => {
+  const program = launch([], './plain.js', { isolation: 'process', execArgv: ['--inspect-brk=0'] });
+  await addressOf(program, 0);
+  program.signal('SIGKILL');
+  // The worker holds the same stdout, so this waits for its end too.
+  expect(await program.ended).toMatchObject({ code: null, stdout: '' });
 });
 
 /** Returns the first of three ports in a row that are free. They lie below those that the system hands out. */

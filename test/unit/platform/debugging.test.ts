@@ -31,6 +31,15 @@ describe('the port of a worker process', () => {
     expect(take(execArgv)?.port).toBe(port);
   });
 
+  it('is chosen by the system under VS Code, which opens the program without a flag', () => {
+    const surroundings = { flags: [], env: { VSCODE_INSPECTOR_OPTIONS: '{}' } };
+    expect(takeDebugPort(surroundings)).toBeUndefined();
+    vi.spyOn(inspector, 'url').mockReturnValue('ws://127.0.0.1:40000/');
+    const taken = takeDebugPort(surroundings);
+    taken?.release();
+    expect(taken).toMatchObject({ port: 0, waits: false });
+  });
+
   it('is the lowest that no other worker has', () => {
     const next = (): ReturnType<typeof take> => take([], '--inspect=7000');
     const [first, second] = [next(), next()];

@@ -24,6 +24,8 @@ function portOf(flags: readonly Flag[]): number | undefined {
 export interface DebugPort {
   readonly port: number;
   readonly flags: readonly Flag[];
+  /** Our preload must open the port and wait there. Node would wait before that, and outlive a pool that is killed. */
+  readonly waits: boolean;
   /** Call it when the process has ended. */
   release(): void;
 }
@@ -45,9 +47,14 @@ export function takeDebugPort({ flags, env }: Pick<Surroundings, 'flags' | 'env'
   const used = [portOf(own), ...[...taken].map((other) => other.port)];
   // 0 lets the system choose.
   while (port > 0 && used.includes(port)) port = (port + 1) % 2 ** 16;
+  const waiting = all.map(nameOf).filter((name) => /-(brk|wait)$/.test(name));
+  // The preload of VS Code waits by itself.
+  const waits = waiting.length > 0 && !env.VSCODE_INSPECTOR_OPTIONS;
+  const off = [...waiting, ...(waits ? ['--inspect'] : [])].map((name) => name.replace('--', '--no-'));
   const entry: DebugPort = {
     port,
-    flags: [...all, [`--inspect-port=${port}`]],
+    flags: [...all, ...toFlags([...off, `--inspect-port=${port}`])],
+    waits,
     release: () => void taken.delete(entry),
   };
   taken.add(entry);
@@ -70,7 +77,11 @@ export const debugging: Debugging = {
     if (!isDebugged()) return false;
     const suspends = isDevelopment();
     const what = suspends ? 'It gets more time, unless NODE_ENV is production' : 'NODE_ENV is production, so it fails';
-    warnOnce('REARGUARD_DEBUGGER', () => `A worker has exceeded its ${limit}, perhaps at a breakpoint. ${what}.`);
+    warnOnce(
+      'REARGUARD_DEBUGGER',
+      () => `A worker has exceeded its ${limit}, perhaps at a breakpoint. ${what}.`,
+      limit,
+    );
     return suspends;
   },
   warnOfForce() {

@@ -34,7 +34,7 @@ new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
  * What a worker process runs before any file of the application. It ends the process when its pool is gone, and reports an error of a file that never gets to call
  * `exposeSolver`. It is a text, because in a bundle there is no file of this library to start with. It needs neither files nor flags of the application.
  */
-const preload = (isProgram: boolean): string => `
+const preload = (isProgram: boolean, waits: boolean): string => `
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import process from 'node:process';
@@ -74,6 +74,8 @@ if (isMainThread) {
     if (process.listenerCount('unhandledRejection') === 1) throw reason;
   });
   new Worker(${JSON.stringify(GUARD)}, { eval: true, execArgv: [], env: {}, name: 'rearguard guard' }).unref();
+  const inspector = ${waits} && process.getBuiltinModule('node:inspector');
+  if (inspector && !inspector.url()) inspector.open(undefined, undefined, true);
 }
 `;
 
@@ -82,9 +84,9 @@ const { bun, deno } = process.versions;
 /** The command of Deno that runs a file as Node would. Its child processes of Node do not take a preload. */
 const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--unstable-detect-cjs'];
 
-/** The last flags before the file of a worker: they run the preload. */
-export const preloadFlags = (isProgram: boolean): readonly string[] => [
+/** The last flags before the file of a worker: they run the preload. With `waits`, it waits for a debugger. */
+export const preloadFlags = (isProgram: boolean, waits = false): readonly string[] => [
   ...(deno ? RUN_IN_DENO : []),
   bun || deno ? '--preload' : '--import',
-  `data:text/javascript,${encodeURIComponent(preload(isProgram))}`,
+  `data:text/javascript,${encodeURIComponent(preload(isProgram, waits))}`,
 ];

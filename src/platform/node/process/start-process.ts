@@ -88,10 +88,9 @@ class WorkerProcess implements WorkerCarrier {
     const messages = openMessageFile();
     this.messageFile = messages === undefined ? undefined : new MessageFile(messages, 'pool');
     this.debugPort = takeDebugPort(surroundings);
-    const flags = [...surroundings.flags, ...(this.debugPort?.flags ?? [])];
     let child: ChildProcess;
     try {
-      child = start(file, options, { ...surroundings, flags }, [leases, messages ?? 'ignore']);
+      child = start(file, options, surroundings, [leases, messages ?? 'ignore'], this.debugPort);
     } catch (error) {
       this.closeFiles();
       throw error;
@@ -195,15 +194,16 @@ function start(
   options: ThreadOptions,
   { flags, env, cwd }: Surroundings,
   files: (number | 'ignore')[],
+  debugPort: DebugPort | undefined,
 ): ChildProcess {
   const output = options.logs ? 'pipe' : 'inherit';
   // A worker of the same file is no program.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
   const loader = loaderFor(file, options);
   const args = [
-    ...flags.flat(),
+    ...[...flags, ...(debugPort?.flags ?? [])].flat(),
     ...limitFlags(options.resourceLimits),
-    ...preloadFlags(isProgram),
+    ...preloadFlags(isProgram, debugPort?.waits),
     ...(loader ? [fileURLToPath(loader), file.href] : [fileURLToPath(file)]),
   ];
   // The program of Electron is Node only with this variable.

@@ -1,5 +1,0 @@
-import { exposeSolver } from 'rearguard/worker';
-
-const fibonacci = (n) => (n < 2 ? n : fibonacci(n - 1) + fibonacci(n - 2));
-
-export default exposeSolver(fibonacci);
