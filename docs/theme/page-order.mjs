@@ -16,6 +16,7 @@ export const GROUPS = {
     'guides/faults.md',
     'guides/queues.md',
     'guides/isolation.md',
+    'guides/debugging.md',
     'guides/webassembly.md',
     'guides/runtimes.md',
     'guides/browsers.md',
