@@ -1,0 +1,27 @@
+// What the pages for piscina and tinypool say of their worker files, with the real packages.
+import { openPool } from 'rearguard';
+import { expect, onTestFinished, test } from 'vitest';
+import { gate } from '../../../support/gate.js';
+
+function poolOf(file: string, options = {}) {
+  const pool = openPool<unknown, unknown>(new URL(file, import.meta.url), { size: 1, ...options });
+  onTestFinished(() => pool.close());
+  return pool;
+}
+
+test('an abort ends the thread, and the call rejects with its reason', async () => {
+  const pool = poolOf('../../../fixtures/moving-over/deeds.mjs');
+  const thread = await pool.run({ do: 'thread' });
+  const [call, begun] = [new AbortController(), gate()];
+  const waiting = pool.run({ do: 'wait', begun: begun.cells }, { signal: call.signal });
+  await begun.arrived(1);
+  call.abort('too late');
+  await expect(waiting).rejects.toBe('too late');
+  expect(await pool.run({ do: 'thread' })).not.toBe(thread);
+});
+
+test.each(['piscina', 'tinypool'])('a worker may import %s to move its result', async (solver) => {
+  const pool = poolOf('./moves.worker.mjs', { setupData: 2 ** 20 });
+  expect(await pool.run(undefined, { solver })).toHaveLength(2 ** 20);
+  expect(await pool.run(undefined, { solver: 'bytesLeft' })).toBe(0);
+});
