@@ -37,6 +37,9 @@ const NODE_OUTPUT = { ...READABLE, dir: 'dist/node', chunkFileNames: 'chunks/[na
 const NAME_THE_WORKER = `const importedByWorkers = "../worker.js";
 if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ importedByWorkers, import.meta.url);`;
 
+/** No chunk has side effects, so a user's bundler would warn of an import without names. */
+const NO_BARE_IMPORTS = { name: 'no-bare-imports', renderChunk: (code) => code.replace(/^import "\.[^"]+";\n/gm, '') };
+
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />';
 
 /** These go into the bundles below. They are not published, but tests that import the sources need them. */
@@ -127,7 +130,7 @@ const PACKAGE = [
     platform: 'neutral',
     tsconfig: 'scripts/bundling/tsconfig.browser.json',
     external: [...PEERS, '#opentelemetry'],
-    plugins: [licences()],
+    plugins: [licences(), NO_BARE_IMPORTS],
     output: {
       ...READABLE,
       dir: 'dist/browser',
