@@ -2,7 +2,8 @@
 
 // The groups that most readers need are open in the menu until somebody closes them.
 try {
-  for (const group of ['Guides', 'How-to', 'Add-ons']) localStorage[`tsd-accordion-${group}`] ??= 'true';
+  for (const group of ['Reference', 'Reference$Run tasks', 'Guides', 'How-to', 'Add-ons'])
+    localStorage[`tsd-accordion-${group}`] ??= 'true';
 } catch {
   // Without storage the menu begins closed.
 }

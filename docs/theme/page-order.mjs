@@ -6,6 +6,8 @@ import { fileURLToPath } from 'node:url';
 
 export const GROUPS = {
   'Getting started': ['start/getting-started.md', 'start/recipes.md', 'start/*.md'],
+  /** See `reference-order.mjs`. */
+  Reference: [],
   Guides: [
     'guides/pipelines.md',
     'guides/schedulers.md',
@@ -48,8 +50,6 @@ export const GROUPS = {
     'addons/scale.md',
   ],
   'Moving over': ['start/comparison.md', 'start/moving-over/*.md'],
-  /** The modules of the package. */
-  Reference: [],
   Reliability: ['internals/reliability.md'],
   Performance: ['internals/performance.md'],
   Inside: ['architecture.md', 'internals/protocol.md', 'internals/*.md'],

@@ -1,12 +1,15 @@
 // A TypeDoc plugin for `npm run docs`. It puts the pages in order, names them after their first heading, and draws the marble diagrams in doc comments.
-// It leads links to the source of an option to its place in the reference.
+// It leads links to the source of an option, and names in doc comments, to their places in the reference.
 // It also shows linked source files as text, because a server would offer them for download or take .ts for a video.
 import { renameSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
 import { drawMarbles } from '../../scripts/draw-marbles.mjs';
+import { trackExports } from './exported-names.mjs';
 import { GROUPS, PAGES } from './page-order.mjs';
+import { documented, pagesByUse, regroup } from './reference-groups.mjs';
+import { ReferenceContext } from './reference-pages.mjs';
 
 const docs = fileURLToPath(new URL('..', import.meta.url));
 
@@ -25,17 +28,14 @@ const drawn = (text) => {
 /** A link to a source file with a name as its title: `[text](../../src/pool/api/pool.ts "Pool.run")`. */
 const TO_REFERENCE = /\]\([^\s)]+\.ts "([\w$.]+)"\)/g;
 
-/** What the reference has under a name such as `Pool.run`. */
-function documented(project, name) {
-  const [first, member] = name.split('.');
-  const found = project.children
-    .flatMap((module) => module.children)
-    .filter((each) => each.name === first && !each.isReference())
-    .map((each) => (member ? each.getChildByName([member]) : each))
-    .find(Boolean);
+function linked(project, name) {
+  const found = documented(project, name);
   if (!found) throw new Error(`a page links to ${name}, which is not in the reference`);
   return found;
 }
+
+/** A link, or a name with a capital in it, such as `openPool` or `PoolOptions.grace`. Others, such as `report`, are options too. */
+const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 
 const AS_TEXT = /(media\/[^"/]+\.(?:ts|mjs|cjs|js|json|sh|yaml)|media\/LICENSE)(?=")/g;
 
@@ -46,6 +46,8 @@ const SAMPLE =
 const LINK_IN_SUMMARY = /(<summary\b(?:(?!<\/summary>).)*?)<a href="#[^"]*" aria-label="Permalink".*?<\/a>/gs;
 
 class SiteTheme extends DefaultTheme {
+  ContextClass = ReferenceContext;
+
   /** The highlighter gives up on a line after half a second. On a busy machine its first lines take that long, so they must not be those of a page. */
   async preRender(event) {
     await super.preRender(event);
@@ -59,17 +61,15 @@ class SiteTheme extends DefaultTheme {
     }
   }
 
+  /** The reference is listed by use, not by entry point. A group of one page is only that page. */
   buildNavigation(project) {
-    return super.buildNavigation(project).map(asMenuEntry);
+    const entry = (page) => ({ text: page.name, path: this.router.getFullUrl(page) });
+    const uses = pagesByUse(project).map(({ title, children }) => ({ text: title, children: children.map(entry) }));
+    return project.groups.map(({ title, children }) => {
+      if (title === 'Reference') return { text: title, children: [{ ...entry(project), text: 'Overview' }, ...uses] };
+      return children.length === 1 ? entry(children[0]) : { text: title, children: children.map(entry) };
+    });
   }
-}
-
-/** A group of one page is only that page. What opens cannot be a link as well, so a module has its own page as its first child. */
-function asMenuEntry({ text, path, kind, children, ...rest }) {
-  if (!children) return { text, path, kind, ...rest };
-  if (!path && children.length === 1) return asMenuEntry(children[0]);
-  const entries = children.map(asMenuEntry);
-  return { text, ...rest, children: path ? [{ text: 'Overview', path }, ...entries] : entries };
 }
 
 /** Links to the pages before and after this one in the menu. */
@@ -95,7 +95,7 @@ export function load(app) {
       'projectDocuments',
       [...PAGES.keys()].map((page) => join(docs, page)),
     );
-    app.options.setValue('groupOrder', [...Object.keys(GROUPS), 'Functions', 'Classes', 'Interfaces', '*']);
+    app.options.setValue('groupOrder', [...Object.keys(GROUPS), '*']);
   });
 
   app.converter.on(Converter.EVENT_CREATE_DOCUMENT, (_context, page) => {
@@ -104,6 +104,9 @@ export function load(app) {
     const file = page.project.files.getReflectionPath(page);
     page.frontmatter.group = PAGES.get(relative(docs, file).replaceAll('\\', '/'));
   });
+
+  trackExports(app.converter);
+  app.converter.on(Converter.EVENT_END, ({ project }) => regroup(project));
 
   app.renderer.defineTheme('site', SiteTheme);
   app.renderer.hooks.on('content.end', neighbours);
@@ -114,7 +117,7 @@ export function load(app) {
       const { model, project } = event.page;
       event.parsedText = event.parsedText
         .replace(MARBLES, (_, text) => drawn(text))
-        .replace(TO_REFERENCE, (_, name) => `](${app.renderer.router.relativeUrl(model, documented(project, name))})`);
+        .replace(TO_REFERENCE, (_, name) => `](${app.renderer.router.relativeUrl(model, linked(project, name))})`);
     },
     100,
   );
@@ -125,6 +128,14 @@ export function load(app) {
       event.parsedText = event.parsedText
         .replaceAll('<table>', '<div class="table"><div class="scroller"><table>')
         .replaceAll('</table>', '</table></div></div>');
+      const { model, project } = event.page;
+      if (!model.isDeclaration()) return;
+      event.parsedText = event.parsedText.replace(NAME_IN_COMMENT, (whole, name) => {
+        const target = name && (model.parent.getChildByName(name) ?? documented(project, name));
+        if (!target || target === model) return whole;
+        const page = target.isReference() ? target.getTargetReflectionDeep() : target;
+        return `<a href="${app.renderer.router.relativeUrl(model, page)}">${whole}</a>`;
+      });
     },
     -100,
   );

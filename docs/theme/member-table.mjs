@@ -1,0 +1,91 @@
+// Tables of options and other members, made from their doc comments.
+// The meaning is the first sentence of a comment. The default is what follows the word "Default", up to a colon or a full stop.
+import { DeclarationReflection, JSX, ReflectionKind, ReflectionType, UnionType } from 'typedoc';
+import { commentOf, isOptions } from './reference-groups.mjs';
+
+const h = JSX.createElement;
+
+const FIRST_SENTENCE = /^(?:`[^`]*`|[^`])*?(?=\.(?:\s|$)|:\n- |$)/;
+const DEFAULT = /(?:^|\s)Default(?: and [\w ]+)?:?\s((?:`[^`]*`|[^`])*?)(?=[.:](?:\s|$))/;
+
+const textOf = (member) =>
+  (commentOf(member)?.summary ?? []).map(({ kind, text }) => (kind === 'inline-tag' ? `\`${text}\`` : text)).join('');
+
+function meaningOf(member) {
+  if (commentOf(member)?.getTag('@deprecated')) return 'Deprecated.';
+  const [sentence] = FIRST_SENTENCE.exec(textOf(member));
+  return sentence && `${sentence}.`;
+}
+
+const defaultOf = (member) => (member.flags.isOptional ? DEFAULT.exec(textOf(member))?.[1] : '**required**');
+
+const functionType = ({ signatures, parent }) =>
+  new ReflectionType(
+    Object.assign(new DeclarationReflection('__type', ReflectionKind.TypeLiteral, parent), { signatures }),
+  );
+
+/** `{ f(): void }['f']` is how the sources write a function that is checked like a method. */
+function plain(type) {
+  if (type.type === 'union') return new UnionType(type.types.map(plain));
+  const method = type.type === 'indexedAccess' && type.objectType.declaration?.children?.[0];
+  return method?.signatures ? functionType(method) : type;
+}
+
+const typeOf = (member) => (member.signatures ? functionType(member) : plain(member.type ?? member.getSignature.type));
+
+const markdown = (context, text) => text && h(JSX.Raw, { html: context.markdown(text) });
+const name = (context, member) => h('a', { href: context.urlTo(member) }, h('code', null, member.name));
+
+const COLUMNS = {
+  Type: (context, member) => context.type(typeOf(member)),
+  Default: (context, member) => markdown(context, defaultOf(member)),
+  Meaning: (context, member) => markdown(context, meaningOf(member)),
+  'Entry point': (context, { parent }) => h('a', { href: context.urlTo(parent) }, parent.name),
+};
+
+/** One row for each member, under the title of its section if there are several. The name leads to the whole comment. */
+export function table(context, sections, first, columns) {
+  const row = (member) =>
+    h(
+      'tr',
+      null,
+      h('th', { scope: 'row' }, name(context, member)),
+      columns.map((column) => h('td', { 'data-column': column }, COLUMNS[column](context, member))),
+    );
+  const body = ({ title, children }) =>
+    h(
+      'tbody',
+      null,
+      sections.length > 1 && h('tr', null, h('th', { scope: 'rowgroup', colspan: columns.length + 1 }, title)),
+      children.map(row),
+    );
+  const head = [first, ...columns].map((column) => h('th', { scope: 'col' }, column));
+  return h('table', { class: 'members' }, h('thead', null, h('tr', null, head)), sections.map(body));
+}
+
+export const optionTable = (context, sections) => table(context, sections, 'Option', ['Type', 'Default', 'Meaning']);
+
+/** The types of methods are too long for a table. */
+export function memberTable(context, page) {
+  if (isOptions(page)) return optionTable(context, page.groups);
+  const hasMethods = page.groups.some(({ children }) => children.some((member) => member.signatures));
+  return table(context, page.groups, 'Member', hasMethods ? ['Meaning'] : ['Type', 'Meaning']);
+}
+
+/** The interfaces of options that a type is made of, through aliases, intersections and wrappers such as `NoInfer`. */
+function interfacesIn(type, seen = new Set()) {
+  if (!type || seen.has(type)) return [];
+  seen.add(type);
+  const target = type.reflection;
+  if (target?.children) return isOptions(target) ? [target] : [];
+  const parts = [target?.type, target?.default, type.trueType, type.falseType, type.types, type.typeArguments];
+  return parts.flat().flatMap((part) => interfacesIn(part, seen));
+}
+
+/** The options that a function takes, in any of its signatures. */
+export function optionsOf(signatures) {
+  const parameters = signatures.flatMap((signature) => signature.parameters ?? []);
+  const types = parameters.filter(({ name }) => /^(?:options|hooks)$/.test(name)).map(({ type }) => type);
+  const members = types.flatMap((type) => interfacesIn(type)).flatMap(({ children }) => children);
+  return members.filter((member, at) => members.findIndex(({ name }) => name === member.name) === at);
+}

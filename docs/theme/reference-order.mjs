@@ -1,0 +1,93 @@
+// What belongs together in the reference, in the order in which readers need it.
+
+/**
+ * The menu of the reference. It names every function and class, and the types that users write or read.
+ * The name of an entry point stands for its other functions and classes. Helper types have pages, but are only linked to.
+ */
+export const USES = {
+  'Run tasks': ['workerPool', 'solveWith', 'openPool', 'sharedPool', 'drainOnSignals', 'WorkerPool', 'Pool'],
+  'Write workers': [
+    'exposeSolver',
+    'exposeSolvers',
+    'exposeBatchSolver',
+    'transfer',
+    'RetryAfterError',
+    'TaskContext',
+    'WorkerInput',
+    'WorkerOf',
+  ],
+  'Feed a pool': [
+    'pullFrom',
+    'mapAsync',
+    'fromDemand',
+    'fromThread',
+    'exposeScheduler',
+    'Scheduler',
+    'PausableObservable',
+  ],
+  Options: ['PoolOptions', 'SolveOptions', 'TaskOptions', 'Retry', 'Recycle', 'Overflow', 'QueuePolicy'],
+  'Handle failures': [
+    'Outcome',
+    'DeadLetter',
+    'RearguardError',
+    'TaskError',
+    'TaskTimeoutError',
+    'WorkerLostError',
+    'SpawnError',
+    'SourceError',
+    'OverflowError',
+    'QueueFullError',
+    'PoolClosedError',
+    'TeardownError',
+    'OptionError',
+  ],
+  'Watch a pool': ['PoolStatus', 'showProgress', 'report', 'trace', 'serveBoard', 'rearguard/otel'],
+  'Resume a job': ['rearguard/journal'],
+  'Use many machines': ['natsPool', 'openNatsPool', 'serveWorkers', 'WorkerHost', 'rearguard/nats'],
+  'Test and bundle': ['rearguard/testing', 'bundleWorkers'],
+};
+
+/** The sections of a long list of options. */
+export const OPTION_TOPICS = {
+  'Tasks and workers': ['scheduler', 'worker', 'solver', 'spread', 'size', 'concurrency', 'setupData', 'signal'],
+  'Many machines': [
+    'connection',
+    'run',
+    'host',
+    'labels',
+    'slots',
+    'on',
+    'shared',
+    'ackWait',
+    'hostTimeout',
+    'leaseTimeout',
+    'whenLeft',
+    'replicas',
+    'storageBytes',
+    'storageTimeout',
+  ],
+  Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress', 'total'],
+  Failures: ['retry', 'timeout', 'grace', 'deadLetters', 'maxAttempts', 'rerun', 'journal'],
+  Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes', 'overflow', 'onDropped'],
+  Scheduling: ['priority', 'rate', 'key', 'perKey', 'id', 'affinity', 'patience', 'window', 'policies'],
+  Messages: ['payload', 'transferTask', 'batch', 'chunk', 'checkClones'],
+  'Threads and processes': ['isolation', 'name', 'logs', 'env', 'execArgv', 'cwd', 'resourceLimits'],
+  'Starting and stopping': [
+    'recycle',
+    'spareWorkers',
+    'startTimeout',
+    'idleTimeout',
+    'outageTimeout',
+    'stopTimeout',
+    'lingerTimeout',
+  ],
+};
+
+/** The sections of the page of a pool. */
+export const POOL_TOPICS = {
+  'Run tasks': ['run', 'call', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
+  Control: ['pause', 'resume', 'resize', 'setRate', 'broadcast'],
+  Watch: ['status$', 'quorum$', 'logs$', 'size', 'queued', 'utilization', 'profile'],
+  Wait: ['ready', 'room', 'idle', '[asyncIterator]'],
+  End: ['drain', 'close', 'terminate', '[asyncDispose]'],
+};

@@ -1,0 +1,142 @@
+// The pages of the reference. Each opens with what it does, a marble diagram, an example and the options. Signatures come after.
+import { Comment, DefaultThemeRenderContext, JSX, ReflectionKind } from 'typedoc';
+import { isExported } from './exported-names.mjs';
+import { memberTable, optionsOf, optionTable, table } from './member-table.mjs';
+import { optionSections, pagesByUse } from './reference-groups.mjs';
+
+const h = JSX.createElement;
+const all = (...children) => h(JSX.Fragment, null, children);
+
+/** A paragraph such as "**Backpressure** …". The details of a comment begin with the first one. */
+const DETAIL = /(?<=\n\n)\*\*/;
+
+/** The parts of a summary before its details, and those from there on. */
+function split(parts = []) {
+  const at = parts.findIndex(({ kind, text }) => kind === 'text' && DETAIL.test(text));
+  if (at < 0) return [parts, []];
+  const { text } = parts[at];
+  const cut = text.search(DETAIL);
+  return [
+    [...parts.slice(0, at), { kind: 'text', text: text.slice(0, cut) }],
+    [{ kind: 'text', text: text.slice(cut) }, ...parts.slice(at + 1)],
+  ];
+}
+
+/** A reflection as it is, but without what the opening of its page has shown. */
+function withoutOpening(reflection) {
+  const tags = reflection.comment?.blockTags.filter(({ tag }) => tag !== '@example');
+  return Object.create(reflection, { comment: { value: new Comment([], tags) }, typeParameters: { value: undefined } });
+}
+
+export class ReferenceContext extends DefaultThemeRenderContext {
+  /** The method whose table has these options, by their names, so that a page has each table once. */
+  #tables = new Map();
+
+  constructor(...given) {
+    super(...given);
+    const { header, memberDeclaration, moduleReflection } = this;
+    const typeOnly = (alias) => all(memberDeclaration(withoutOpening(alias)), this.#typeParameters(alias));
+
+    this.header = (page) => (page.model.isDeclaration() || page.url === 'modules.html' ? this.#title() : header(page));
+    // "Optional" and "Readonly" before nearly every name.
+    this.reflectionFlags = () => all();
+    this.memberSignatures = (method) => this.#callable(method, 'h4');
+    this.memberGetterSetter = ({ getSignature: getter }) =>
+      all(this.#signatureBox(getter), this.commentSummary(getter), this.commentTags(getter));
+    this.reflectionTemplate = ({ model }) => {
+      if (model.isProject()) return this.#overview();
+      if (model.kindOf(ReflectionKind.Module)) return moduleReflection(model);
+      if (model.kindOf(ReflectionKind.Function)) return this.#callable(model, 'h2');
+      if (model.type) return all(this.#opening(model.comment, 'h2'), this.#section('h2', 'Type', typeOnly(model)));
+      return this.#withMembers(model);
+    };
+  }
+
+  #title() {
+    const { model } = this;
+    const link = (to, text) => h('a', { href: this.urlTo(to) }, text);
+    const kind = ReflectionKind.singularString(model.kind);
+    const place = model.parent?.kindOf(ReflectionKind.Module)
+      ? [kind, isExported(model) ? ' in ' : ', not exported, used by ', link(model.parent, model.parent.name)]
+      : !model.isProject() && 'Entry point';
+    const title = model.isProject() ? 'Reference' : model.name;
+    return h('div', { class: 'tsd-page-title' }, h('h1', null, title), place && h('p', { class: 'place' }, place));
+  }
+
+  #overview() {
+    const pages = table(this, pagesByUse(this.model), 'Name', ['Meaning', 'Entry point']);
+    return h('div', { class: 'tsd-typography' }, pages);
+  }
+
+  /** A heading and what follows it, or nothing if nothing follows. Those of a page are listed beside it. */
+  #section(level, title, content) {
+    if (!content) return undefined;
+    const id = this.slugger.slug(title);
+    if (level === 'h2') this.page.pageHeadings.push({ link: `#${id}`, text: title });
+    return all(h(level, { id, class: 'part' }, title), content);
+  }
+
+  /** `tables` makes what stands between the example and the details. */
+  #opening(comment, level, tables = () => undefined) {
+    const [lead, details] = split(comment?.summary);
+    const examples = comment?.getTags('@example').map(({ content }) => this.displayParts(content)) ?? [];
+    return all(
+      this.displayParts(lead),
+      this.#section(level, 'Example', examples.length > 0 && examples),
+      tables(),
+      this.#section(level, 'Behaviour', this.displayParts(details)),
+    );
+  }
+
+  #callable(callable, level) {
+    const { signatures } = callable;
+    const body = (signature, at) =>
+      all(
+        this.#signatureBox(signature),
+        h(
+          'div',
+          { class: 'tsd-description' },
+          at > 0 && this.commentSummary(signature),
+          this.memberSignatureBody(withoutOpening(signature), { hideSources: true }),
+          this.#typeParameters(signature),
+        ),
+      );
+    return all(
+      this.#opening(signatures[0].comment ?? callable.comment, level, () => this.#options(callable, level)),
+      this.#section(level, 'Signature', signatures.map(body)),
+    );
+  }
+
+  #options(callable, level) {
+    const options = optionsOf(callable.signatures);
+    if (options.length === 0) return undefined;
+    const names = String(options.map(({ name }) => name));
+    const earlier = this.#tables.get(names);
+    if (!earlier) this.#tables.set(names, callable);
+    const content = earlier
+      ? h('p', null, 'Those of ', h('a', { href: this.urlTo(earlier) }, h('code', null, earlier.name)), '.')
+      : optionTable(this, optionSections(options));
+    return this.#section(level, 'Options', h('div', { class: 'tsd-typography' }, content));
+  }
+
+  #withMembers(model) {
+    const members = () => model.groups?.length > 0 && h('div', { class: 'tsd-typography' }, memberTable(this, model));
+    const opening = this.#opening(model.comment, 'h2', () => this.#section('h2', 'At a glance', members()));
+    return all(
+      opening,
+      this.commentTags(withoutOpening(model)),
+      model.signatures && this.#callable(model, 'h2'),
+      model.groups?.length > 0 && this.members(model),
+      this.#typeParameters(model),
+      this.hierarchy(model.typeHierarchy),
+    );
+  }
+
+  #signatureBox(signature) {
+    return h('div', { class: 'tsd-signature', id: this.getAnchor(signature) }, this.memberSignatureTitle(signature));
+  }
+
+  #typeParameters({ typeParameters }) {
+    return typeParameters?.length > 0 && this.typeParameters(typeParameters);
+  }
+}
