@@ -82,10 +82,11 @@ function interfacesIn(type, seen = new Set()) {
   return parts.flat().flatMap((part) => interfacesIn(part, seen));
 }
 
-/** The options that a function takes, in any of its signatures. */
-export function optionsOf(signatures) {
-  const parameters = signatures.flatMap((signature) => signature.parameters ?? []);
-  const types = parameters.filter(({ name }) => /^(?:options|hooks)$/.test(name)).map(({ type }) => type);
-  const members = types.flatMap((type) => interfacesIn(type)).flatMap(({ children }) => children);
+/** The options that a function takes. For a variable, such as `bundleWorkers`, those of the functions in it. */
+export function optionsOf(callable) {
+  const object = callable.kindOf(ReflectionKind.Variable) && callable.type.reflection;
+  const functions = object ? [object, ...(object.children ?? [])] : [callable];
+  const parameters = functions.flatMap((each) => each.signatures ?? []).flatMap((each) => each.parameters ?? []);
+  const members = parameters.flatMap(({ type }) => interfacesIn(type)).flatMap(({ children }) => children);
   return members.filter((member, at) => members.findIndex(({ name }) => name === member.name) === at);
 }

@@ -47,8 +47,9 @@ export class ReferenceContext extends DefaultThemeRenderContext {
       if (model.isProject()) return this.#overview();
       if (model.kindOf(ReflectionKind.Module)) return moduleReflection(model);
       if (model.kindOf(ReflectionKind.Function)) return this.#callable(model, 'h2');
-      if (model.type) return all(this.#opening(model.comment, 'h2'), this.#section('h2', 'Type', typeOnly(model)));
-      return this.#withMembers(model);
+      if (!model.type) return this.#withMembers(model);
+      const opening = this.#opening(model.comment, 'h2', () => this.#options(model, 'h2'));
+      return all(opening, this.#section('h2', 'Type', typeOnly(model)));
     };
   }
 
@@ -108,7 +109,7 @@ export class ReferenceContext extends DefaultThemeRenderContext {
   }
 
   #options(callable, level) {
-    const options = optionsOf(callable.signatures);
+    const options = optionsOf(callable);
     if (options.length === 0) return undefined;
     const names = String(options.map(({ name }) => name));
     const earlier = this.#tables.get(names);

@@ -8,6 +8,14 @@ const LONGEST_MS = 2 ** 31 - 1;
  * `Retry-After`. It costs no attempt and needs no `retry`. A batch solver throws it for its whole window, or returns it
  * in place of one result. The idea is the `RateLimitError` of BullMQ.
  *
+ * ```marbles
+ * a asks for a rest of 6, and b waits too
+ *
+ * scheduler  a---(b|)
+ * worker 1   a=!--------a=b=----
+ * pool$      -------------A-(B|)
+ * ```
+ *
  * Meanwhile the `key` of the task rests: none of its tasks starts, and their order is kept. If the task has no key, its
  * stream rests, or all `run()` calls of its solver that have no key. Tasks that wait in workers are taken back, and those
  * that run go on. The rest holds within one pool, even if the task is cancelled.

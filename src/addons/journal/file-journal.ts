@@ -83,6 +83,14 @@ const RULES: Rules<Omit<JournalSettings, 'path' | 'disk'>> = {
  * Give it to the option `journal` of `workerPool`, `pool.solve` and its kind, and start the program again with the same
  * path.
  *
+ * ```marbles
+ * The second run does what the first has left
+ *
+ * worker 1    a==b==c=!--c==d==----
+ * first run   ---A--B--------------
+ * second run  --------------C--(D|)
+ * ```
+ *
  * **Taken** The next run delivers each result again that the consumer was not done with. A loop is done when it asks for
  * the next, so the result at a `break` or a throw comes again. `mapAsync` is done when its call is. A plain subscriber and
  * another pool are done when they have got it, and a Node or web stream when it reads on: if it buffers results, save

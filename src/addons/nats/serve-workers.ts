@@ -11,6 +11,15 @@ import { checkSerializer } from './protocol/check-serializer.js';
 /**
  * Makes this process a host: it starts a crew like that of `openPool`, which solves the tasks of every `natsPool` and `openNatsPool` with the same `name`.
  *
+ * ```marbles
+ * bob dies: after ackWait, ada gets its task
+ *
+ * scheduler  (abc|)
+ * host ada   a========c===--b===----
+ * host bob   b======!---------------
+ * results    ---------A---C-----(B|)
+ * ```
+ *
  * A host serves run after run, and any number of controllers at a time, until it is closed. Controllers get equal shares of its workers.
  * It holds only as many tasks as its workers can run, and a few milliseconds of work ahead. Hosts may join, leave and crash at any time: the tasks of a crashed host go to others after `ackWait`.
  * Its main thread sends the signs of life, so do not block it.

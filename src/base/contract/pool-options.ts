@@ -19,9 +19,9 @@ export interface ResourceLimits {
    * Buffers are outside of the heap and do not count. Default: the limit of the process.
    */
   readonly maxOldGenerationSizeMb?: number | undefined;
-  /** Size of the part of the heap for new objects. */
+  /** Size of the part of the heap for new objects. Default: that of V8. */
   readonly maxYoungGenerationSizeMb?: number | undefined;
-  /** Size of the memory for compiled code. */
+  /** Size of the memory for compiled code. Default: that of V8. */
   readonly codeRangeSizeMb?: number | undefined;
   /** Size of the stack, from 0.5. Default 4. */
   readonly stackSizeMb?: number | undefined;
@@ -45,19 +45,20 @@ export interface ResourceLimits {
 export interface Recycle {
   /**
    * Maximum number of tasks that a worker runs, a whole number from 1. Every attempt counts, whatever its outcome. With
-   * 1, every task gets a worker of its own, and the next worker starts while the task runs.
+   * 1, every task gets a worker of its own, and the next worker starts while the task runs. Default: no limit.
    */
   readonly afterTasks?: number | undefined;
-  /** Maximum age of a worker in milliseconds, above 0, counted from when it was ready. */
+  /** Maximum age of a worker in milliseconds, above 0, counted from when it was ready. Default: no limit. */
   readonly afterMs?: number | undefined;
   /**
    * Maximum heap in use in MiB (2²⁰ bytes), above 0. Garbage that has not been collected yet counts. The heap is
-   * measured when the worker sends results, at most ten times per second. Not in browsers.
+   * measured when the worker sends results, at most ten times per second. Not in browsers. Default: no limit.
    */
   readonly aboveHeapMb?: number | undefined;
   /**
    * Maximum memory of a worker process in MiB, above 0: its resident set size, with buffers and native memory. It is
    * measured like `aboveHeapMb`. Only with `isolation: 'process'`, because all threads share the memory of one process.
+   * Default: no limit.
    */
   readonly aboveRssMb?: number | undefined;
   /**
@@ -157,7 +158,7 @@ export interface PoolOptions<T = unknown> {
    * With a range, `min` workers (from 0) start at once. More are started, up to `max`, while there are more tasks than
    * the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
    *
-   * Default: the number of processors that the process may use (`os.availableParallelism()`), or the CPU limit of the
+   * Default: one for each processor. That is `os.availableParallelism()`, or the CPU limit of the
    * container, rounded up, if that is lower. In browsers: `navigator.hardwareConcurrency`.
    */
   readonly size?: number | { readonly min: number; readonly max: number } | undefined;
@@ -196,7 +197,7 @@ export interface PoolOptions<T = unknown> {
    * Sizes are estimated from samples, so this is no exact bound. Buffers and views count with their own bytes, texts with their
    * length, and shared memory and blobs do not count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
    *
-   * The default adapts. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
+   * Default: adaptive. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
    * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB, and so may
    * those of an Observable that cannot be paused. `fromDemand` is limited only if you set this option.
    */
@@ -209,7 +210,7 @@ export interface PoolOptions<T = unknown> {
   /**
    * How tasks are collected for a worker file that calls `exposeBatchSolver`. Required for such a file and refused for
    * any other: the pool fails with an `OptionError` when its first worker has started. A window may hold tasks of all
-   * streams and calls of the pool.
+   * streams and calls of the pool. Default: none.
    *
    * **Backpressure** `concurrency` counts windows. In the limits of `queueCapacity` and `maxQueue`, `size × concurrency`
    * becomes `(size × concurrency + 1) × window.size`. The default of `resultCapacity` is at least twice that. Tasks in a
@@ -294,12 +295,12 @@ export interface PoolOptions<T = unknown> {
   /** Memory limits of each worker thread. Node only. Default: those of the process. */
   readonly resourceLimits?: ResourceLimits | undefined;
   /**
-   * Environment variables of the workers, as properties: a `Map` is refused. Node only. Default: a copy of `process.env` as
-   * it was when the first worker started.
+   * Environment variables of the workers, as properties: a `Map` is refused. Node only. Default: a copy of `process.env`. It is
+   * taken when the first worker starts.
    */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /**
-   * Node command-line options of the workers, such as `['--import', new URL('./register.mjs', import.meta.url).href]`.
+   * Node command-line options of the workers. An example is `['--import', new URL('./register.mjs', import.meta.url).href]`.
    * Node only: Bun and Deno refuse them with an `OptionError`. Default: the options of the process. If the process has
    * the flag `--permission`, they must repeat it, with all its `--allow-…` flags.
    *
@@ -331,7 +332,7 @@ export interface PoolOptions<T = unknown> {
   readonly logs?: 'inherit' | 'capture' | 'ignore' | undefined;
   /** Name of the worker threads, shown by debuggers. Default `rearguard`. */
   readonly name?: string | undefined;
-  /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. */
+  /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. Default: none. */
   readonly setupData?: unknown;
   /**
    * Whether values that would be silently changed by cloning are refused. These are:
@@ -373,19 +374,19 @@ export interface SolveOptions<T, R, P = R> {
   /**
    * Name of the solver of these tasks and their child tasks. Required if the worker file calls `exposeSolvers`, refused
    * otherwise. If it is missing or unknown, no task runs, and the stream errors with an `OptionError`: at once, or when
-   * the first worker has started.
+   * the first worker has started. Default: none.
    */
   readonly solver?: string | undefined;
   /**
    * A function, or an observer such as a `Subject`, that receives each task that failed for good; the stream then
    * continues without it. If the function or `next` returns a promise, it is awaited like that of `processResult`. What
-   * it throws errors the stream. Default: the first failed task errors the stream, unless there is `onOutcome`.
+   * it throws errors the stream. Default: none. The first failed task then errors the stream, unless there is `onOutcome`.
    */
   readonly deadLetters?: ((letter: DeadLetter<T>) => unknown) | NextObserver<DeadLetter<T>> | undefined;
   /**
    * Processes each result before it is emitted, for example to save it. The return value is emitted in place of the
    * result; a promise is awaited first. If a task has several results, each of them is processed. What it throws errors
-   * the stream.
+   * the stream. Default: none.
    */
   processResult?(result: R, task: T): P | PromiseLike<P>;
   /**
@@ -506,14 +507,14 @@ export interface SolveOptions<T, R, P = R> {
    * At the limit no task starts, and generators wait. `resultCapacity` applies as well.
    *
    * Sizes are estimated as for `queueBytes`, once results have arrived, so this is no exact bound. Results that are under
-   * way come on top: about half the limit, and at least two for each task that can run. Default 64 MiB; no limit for `map()`.
+   * way come on top: about half the limit, and at least two for each task that can run. Default 64 MiB. No limit for `map()`.
    */
   readonly resultBytes?: number | undefined;
   /**
    * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
    * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes and hosts get copies. A task that
    * has moved something has one attempt, whatever `retry` and `maxAttempts` say. It is called once, when the task is
-   * queued. If it throws, the stream ends with that error.
+   * queued. If it throws, the stream ends with that error. Default: all is copied.
    */
   transferTask?(task: T): TransferList;
   /**
@@ -556,7 +557,7 @@ export interface SolveOptions<T, R, P = R> {
    */
   onDropped?(task: T): void;
   /**
-   * A label, such as `gpu`. In a pool over many machines, the tasks and their child tasks run only on hosts that have it
+   * The label of the hosts that may run the tasks, such as `gpu`. In a pool over many machines, the tasks and their child tasks run only on hosts that have it
    * among their `labels`. While there is none, they wait, and hold up no other tasks. A pool on one machine ignores it.
    * Default: any host.
    */
@@ -575,7 +576,7 @@ export interface SolveOptions<T, R, P = R> {
    * ```
    */
   readonly retry?: number | Retry<T> | undefined;
-  /** Cancels this stream when it is aborted. The stream then errors with the reason of the signal. */
+  /** Cancels this stream when it is aborted. The stream then errors with the reason of the signal. Default: none. */
   readonly signal?: AbortSignal | undefined;
   /**
    * What happens when a task has to run again, after a lost worker or for a retry, and has already delivered some of
@@ -651,14 +652,14 @@ export interface WorkerPoolOptions<T, R, P = R> extends PoolOptions<T>, SolveOpt
 export interface TaskOptions<T = unknown> {
   /**
    * Name of the solver. Required if the worker file calls `exposeSolvers`, refused otherwise. If it is missing or
-   * unknown, `run` rejects with an `OptionError`: at once, or when the first worker has started.
+   * unknown, `run` rejects with an `OptionError`: at once, or when the first worker has started. Default: none.
    */
   readonly solver?: string | undefined;
-  /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. */
+  /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. Default: none. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Objects of the task that are moved to the worker instead of being copied. Buffers below 128 KiB are copied all the
-   * same. A task that has moved something has one attempt: see `SolveOptions.transferTask`.
+   * same. A task that has moved something has one attempt: see `SolveOptions.transferTask`. Default: all is copied.
    */
   readonly transfer?: TransferList | undefined;
   /**
@@ -697,7 +698,7 @@ export interface TaskOptions<T = unknown> {
    */
   readonly id?: string | undefined;
   /**
-   * A finite number. Of the waiting calls of a solver, those with a higher priority run first. One level is worth one
+   * Of the waiting calls of a solver, those with a higher priority, a finite number, run first. One level is worth one
    * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
    */
   readonly priority?: number | undefined;

@@ -86,12 +86,12 @@ export type Solve<T, R> = (task: T, context: TaskContext<T>) => Solved<R>;
 export interface SolverHooks {
   /**
    * Called once before the first task, with a copy of the pool's `setupData`. May be async. If it fails or takes longer
-   * than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.outageTimeout`.
+   * than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.outageTimeout`. Default: none.
    */
   setup?(data: unknown): unknown;
   /**
    * Called once before the worker stops. May be async. Not called if the worker is lost or terminated. A failure is
-   * reported as a `TeardownError`.
+   * reported as a `TeardownError`. Default: none.
    */
   teardown?(): unknown;
   /**
@@ -99,7 +99,7 @@ export interface SolverHooks {
    * handed out after the message. A worker that starts later receives all earlier messages before its first task.
    *
    * May be async. Tasks wait until it is finished; if one of them waits longer than its `timeout`, the worker is
-   * replaced. If the hook fails, the worker is lost.
+   * replaced. If the hook fails, the worker is lost. Default: none.
    */
   onBroadcast?(message: unknown): unknown;
 }

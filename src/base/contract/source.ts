@@ -130,6 +130,7 @@ export type OpenSource<T> = (sink: SourceSink<T>, patience?: Partial<SourceStart
  */
 export interface Overflow {
   /**
+   * What happens to a task that arrives at the limit:
    * - `error`: end the stream with an `OverflowError`.
    * - `drop-newest`: drop the new task.
    * - `drop-oldest`: drop the task that has waited longest.

@@ -1,9 +1,21 @@
-/** Base class of all errors that rearguard creates. `cause` holds the original error, if there is one. */
+/**
+ * Base class of all errors that rearguard creates. `cause` holds the original error, if there is one.
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/rearguard-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/rearguard-error.out}
+ */
 export class RearguardError extends Error {
   override readonly name: string = 'RearguardError';
 }
 
-/** An option is invalid. No thread was started. */
+/**
+ * An option is invalid. No thread was started.
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/option-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/option-error.out}
+ */
 export class OptionError extends RearguardError {
   override readonly name = 'OptionError';
   /** Name of the option, such as `size` or `overflow.limit`. */
@@ -17,12 +29,40 @@ export class OptionError extends RearguardError {
   }
 }
 
-/** The scheduler failed, cannot be read a second time, or is not a scheduler. */
+/**
+ * The scheduler failed, cannot be read a second time, or is not a scheduler.
+ *
+ * ```marbles
+ * The error comes after the results
+ *
+ * scheduler  a-(b#)
+ * worker 1   a======b===----
+ * pool$      -------A---(B#)
+ * ```
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/source-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/source-error.out}
+ */
 export class SourceError extends RearguardError {
   override readonly name: string = 'SourceError';
 }
 
-/** A source that cannot be paused is further ahead than `overflow` allows. `pullFrom` makes one that can be paused. */
+/**
+ * A source that cannot be paused is further ahead than `overflow` allows. `pullFrom` makes one that can be paused.
+ *
+ * ```marbles
+ * overflow: limit 1, and d is one too many
+ *
+ * scheduler  abcd---------------
+ * worker 1   a====b====c====----
+ * pool$      -----A----B----(C#)
+ * ```
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/overflow-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/overflow-error.out}
+ */
 export class OverflowError extends SourceError {
   override readonly name = 'OverflowError';
   /** The limit that was reached: `overflow.bytes` in bytes, or `overflow.limit` in tasks. */
@@ -33,7 +73,22 @@ export class OverflowError extends SourceError {
   }
 }
 
-/** The pool has `maxQueue` waiting `run()` calls and takes no more at the moment. */
+/**
+ * The pool has `maxQueue` waiting `run()` calls and takes no more at the moment.
+ *
+ * ```marbles
+ * maxQueue 1: c finds no place
+ *
+ * run()     a-b-c-(d|)
+ * worker 1  a====b======d===-
+ * rejected  ----c------------
+ * results   -----A------B---D
+ * ```
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/queue-full-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/queue-full-error.out}
+ */
 export class QueueFullError extends RearguardError {
   override readonly name = 'QueueFullError';
   /** The `maxQueue` of the pool. */
@@ -47,9 +102,23 @@ export class QueueFullError extends RearguardError {
 /**
  * A task failed: its solver threw or rejected, or the task or its result cannot be cloned. `cause` is the original
  * error.
+ *
+ * ```marbles
+ * b throws: the stream ends, and c is aborted
+ *
+ * scheduler  a--b--(c|)
+ * worker 1   a=-b========!------
+ * worker 2   ------c=====!------
+ * pool$      --A---------#
+ * ```
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/errors.ts}
+ * {@includeCode ../../../docs/snippets/guides/errors.out}
  */
 export class TaskError<T = unknown> extends RearguardError {
   override readonly name: string = 'TaskError';
+  /** The task that failed. */
   readonly task: T;
   /** Number of times that the task was started. */
   readonly attempts: number;
@@ -60,7 +129,22 @@ export class TaskError<T = unknown> extends RearguardError {
   }
 }
 
-/** A task ran longer than its `timeout`. */
+/**
+ * A task ran longer than its `timeout`.
+ *
+ * ```marbles
+ * timeout: b is given up
+ *
+ * scheduler    a-b-(c|)
+ * worker 1     a=b=======(!c)==----
+ * deadLetters  ----------b---------
+ * pool$        --A-------------(C|)
+ * ```
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/timeout.ts}
+ * {@includeCode ../../../docs/snippets/guides/timeout.out}
+ */
 export class TaskTimeoutError<T = unknown> extends TaskError<T> {
   override readonly name = 'TaskTimeoutError';
   /** The time limit in milliseconds. */
@@ -71,7 +155,22 @@ export class TaskTimeoutError<T = unknown> extends TaskError<T> {
   }
 }
 
-/** Too many workers were lost while they ran the task; `SolveOptions.maxAttempts` sets the limit. */
+/**
+ * Too many workers were lost while they ran the task; `SolveOptions.maxAttempts` sets the limit.
+ *
+ * ```marbles
+ * maxAttempts 2: a ends two workers
+ *
+ * scheduler  (a|)
+ * worker 1   a=======!-----
+ * worker 2   --------a====!
+ * pool$      -------------#
+ * ```
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/worker-lost-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/worker-lost-error.out}
+ */
 export class WorkerLostError<T = unknown> extends TaskError<T> {
   override readonly name = 'WorkerLostError';
   /** Describes why the last worker was lost, for example `exited with code 3` or `ran out of memory`. */
@@ -96,6 +195,10 @@ export class WorkerLostError<T = unknown> extends TaskError<T> {
 /**
  * No worker could be started. Possible reasons: the file is missing, has a syntax error or does not call
  * `exposeSolver`, `setup` failed, or the worker was not ready within `startTimeout`. The message names the file.
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/spawn-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/spawn-error.out}
  */
 export class SpawnError extends RearguardError {
   override readonly name = 'SpawnError';
@@ -107,8 +210,11 @@ export interface StreamCounts {
   readonly pulled: number;
   /** Number of child tasks. */
   readonly enqueued: number;
+  /** Number of tasks that were solved. */
   readonly done: number;
+  /** Number of tasks that failed for good. */
   readonly failed: number;
+  /** Number of tasks that were given up. */
   readonly cancelled: number;
 }
 
@@ -117,9 +223,22 @@ const NO_TASKS: StreamCounts = { pulled: 0, enqueued: 0, done: 0, failed: 0, can
 /**
  * The pool was closed, terminated, or told to end by a signal.
  *
+ * ```marbles
+ * A signal: b is finished, c is given up
+ *
+ * scheduler  (ab)---c---------
+ * signal     ---------!-------
+ * worker 1   a======b=====----
+ * givenUp    -------------c---
+ * pool$      -------A-----(B#)
+ * ```
+ *
  * A new call or stream on such a pool is refused with this error, and all counts are 0. An open stream ends with it if
  * its results are incomplete: its scheduler had not finished, or some of its tasks were cancelled. The counts then show
  * how far the stream came. The results of all tasks counted as `done` were delivered before.
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/shutdown.ts}
  */
 export class PoolClosedError extends RearguardError implements StreamCounts {
   override readonly name = 'PoolClosedError';
@@ -148,7 +267,23 @@ interface ClosedDetails {
   readonly givenUp?: readonly unknown[];
 }
 
-/** All tasks were settled, but the `teardown` of a worker failed, or the worker was lost before it had finished. */
+/**
+ * All tasks were settled, but the `teardown` of a worker failed, or the worker was lost before it had finished.
+ *
+ * ```marbles
+ * teardown throws, after all results
+ *
+ * scheduler  a-(b|)
+ * setup      s=====----------
+ * solve      ------a==b==----
+ * teardown   ------------t==-
+ * pool$      ---------A--B--#
+ * ```
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/teardown-error.ts}
+ * {@includeCode ../../../docs/snippets/guides/teardown-error.out}
+ */
 export class TeardownError extends RearguardError {
   override readonly name = 'TeardownError';
 }

@@ -34,6 +34,16 @@ type Waiting = 'cancel' | 'finish';
 /**
  * Drains a pool when the process receives a signal to end, so that running tasks can finish.
  *
+ * ```marbles
+ * A signal: b is finished, c is given up
+ *
+ * scheduler  (ab)---c---------
+ * signal     ---------!-------
+ * worker 1   a======b=====----
+ * givenUp    -------------c---
+ * pool$      -------A-----(B#)
+ * ```
+ *
  * On the first signal, the pool takes no more tasks and cancels those that wait, unless `waiting` is `finish`. Running
  * tasks are finished and their results delivered. If this takes longer than `within` milliseconds, the pool is
  * terminated, and workers that do not stop are ended after `stopTimeout`. On a second signal, everything ends at once,

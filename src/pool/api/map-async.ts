@@ -32,6 +32,15 @@ export interface MapAsyncContext {
  * Returns an operator that calls an asynchronous function for each value, on this thread. It is the `concatMap` and
  * `mergeMap` that pause their source instead of collecting its values. The name and the idea are from Akka Streams.
  *
+ * ```marbles
+ * mapAsync: concurrency 2, ordered
+ *
+ * source    abc(d|)
+ * call 1    a========c=====------
+ * call 2    -b=------d=======----
+ * mapAsync  ---------(AB)--C-(D|)
+ * ```
+ *
  * **Backpressure** While `concurrency` calls are under way and 16 values or 1 MiB wait, it pauses the stages before it.
  * Later stages can pause it in turn. A source that cannot be paused may be 256 MiB ahead; then the pipe fails with an
  * `OverflowError`. For another policy, write `pullFrom(source$, { overflow })`.

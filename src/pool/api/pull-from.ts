@@ -15,7 +15,7 @@ export interface PullFromOptions<T = unknown> {
   readonly overflow?: Overflow | undefined;
   /**
    * Receives each value that was taken from the source and is never emitted, such as that of a read which is under way at
-   * the end. What it throws becomes a warning. Default: such values are dropped, unless a pool follows at once: that
+   * the end. What it throws becomes a warning. Default: such values are dropped. A pool that follows at once
    * finishes or reports them as its own.
    */
   onDropped?(value: T): void;
@@ -24,6 +24,15 @@ export interface PullFromOptions<T = unknown> {
 /**
  * Makes an Observable that takes a value from its source only when the pipe has room for it. Use it in place of `from`
  * at the head of a pipe. The idea is that of `Source.fromIterator` in Akka Streams.
+ *
+ * ```marbles
+ * A full stage pauses the source, across a filter
+ *
+ * pullFrom   (abcxd)-----(eyf)-----(g|)
+ * filter     (abcd)------(ef)------(g|)
+ * worker 1   a========b==c======d==e=====f==g==----
+ * solveWith  ---------A--B------C--D-----E--F--(G|)
+ * ```
  *
  * **Backpressure** It pauses while a later stage is full; see `PausableObservable`. Iterables and streams are read one
  * value at a time. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is paused in turn, if it can be.

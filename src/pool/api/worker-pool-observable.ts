@@ -20,7 +20,20 @@ function refuseLimit(option: string): never {
 /**
  * The Observable of results that `workerPool` returns, with the status and the controls of its run.
  *
+ * ```marbles
+ * drain(): what was taken is finished
+ *
+ * scheduler  (abc)---de----------------
+ * drain()    -----------!--------------
+ * worker 1   a========d====------------
+ * worker 2   b=======c=====e=======----
+ * pool$      --------BA----(CD)----(E|)
+ * ```
+ *
  * @typeParam R - what is emitted.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/drain.ts}
+ * {@includeCode ../../../docs/snippets/guides/drain.out}
  */
 export class WorkerPool<R> extends PausableObservable<R> {
   /**

@@ -7,6 +7,15 @@ import { ResultIterator } from './result-iterator.js';
  * An Observable that later stages of its pipe can pause: `solveWith`, `mapAsync`, a pool that has the pipe as its
  * scheduler, or a loop with `for await`. Ordinary operators may stand between them.
  *
+ * ```marbles
+ * A full stage pauses the source, across a filter
+ *
+ * pullFrom   (abcxd)-----(eyf)-----(g|)
+ * filter     (abcd)------(ef)------(g|)
+ * worker 1   a========b==c======d==e=====f==g==----
+ * solveWith  ---------A--B------C--D-----E--F--(G|)
+ * ```
+ *
  * **Backpressure** It emits nothing while one of those stages is full, so with several subscribers the slowest counts.
  * A plain subscriber never pauses it. It completes only after all values were emitted. An error does not wait, but
  * that of a pool's scheduler comes after the results of the tasks that were accepted.

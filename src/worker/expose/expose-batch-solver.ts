@@ -10,6 +10,14 @@ import { exposeModule } from './expose-solver.js';
  * The pool collects the tasks as its option `window` says. Each task still has its own outcome, retries and dead letter.
  * Otherwise it works like `exposeSolver`.
  *
+ * ```marbles
+ * window: up to 3 tasks in one call
+ *
+ * scheduler   a-b-c-----d-----(e|)
+ * solveBatch  ----(abc)-------(de)-------
+ * pool$       -----------(ABC)------(DE|)
+ * ```
+ *
  * **Errors** A result that cannot be cloned fails its own task. If the solver throws or runs out of time, the window
  * runs again as it was, as often as `retry` allows. Then it is halved until the bad task is alone. Only there do attempts
  * count. After 16 splits without a success, which looks like an outage, a window is split only every 10 ms. To wait for

@@ -10,6 +10,14 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * `tasks`. Call this function at the top level of the file, before the first `await`. The file may also call `exposeSolver`: each thread then takes one of the two roles.
  * If the file imports another file that calls this function, the call of the file that the thread was started with counts, as with `exposeSolver`.
  *
+ * ```marbles
+ * The thread makes a task when there is room
+ *
+ * its thread  (ab)--c--d--e--|
+ * worker 1    a=====b==c==d==e==----
+ * pool$       ------A--B--C--D--(E|)
+ * ```
+ *
  * **Backpressure** The pool asks the iterator for exactly as many tasks as it has room for. The tasks travel in batches.
  *
  * **Cancellation** When the run needs no more tasks, the signal that `tasks` gets after the data is aborted. Pass it to what the scheduler waits for.

@@ -25,6 +25,16 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * Makes this file a worker: every pool that starts it sends its tasks to `solve`. Call this function at the top level of the worker file,
  * before the first `await`. Asynchronous preparation belongs in `setup`.
  *
+ * ```marbles
+ * The life of a worker
+ *
+ * scheduler  a-(b|)
+ * setup      s=====----------
+ * solve      ------a==b==----
+ * teardown   ------------t==-
+ * pool$      ---------A--B--|
+ * ```
+ *
  * A worker file may import another worker file and use its solver: `double.solve(n)`. The call of the file that the pool was given then counts,
  * not the calls of imported files. If one file contains several calls (a bundle, for example), the last one counts.
  *

@@ -8,6 +8,15 @@ import { exposeModule } from './expose-solver.js';
  * Makes this file a worker with several solvers, like the named exports of piscina or the methods of workerpool. A pool
  * chooses one with `pool.call.NAME(task)`, or with the option `solver`. Otherwise it works like `exposeSolver`.
  *
+ * ```marbles
+ * Two solvers take turns in one worker
+ *
+ * call.hash   abc-------------
+ * call.count  ---xy-----------
+ * worker 1    a==x==b==y==c==-
+ * results     ---A--X--B--Y--C
+ * ```
+ *
  * The solvers share the workers and their hooks. The pool keeps their queues, batch sizes and statistics apart. A child
  * task goes to the solver of its parent.
  *

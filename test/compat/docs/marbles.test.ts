@@ -1,9 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { fromDemand, mapAsync, openPool, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
-import { concatMap, delay, filter, from, type Observable, of, take, tap } from 'rxjs';
+import { concatMap, delay, filter, from, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { drawMarbles } from '../../../scripts/draw-marbles.mjs';
-import { Film, FRAME_MS, type Script } from './marbles/film.js';
+import { Film, FRAME_MS, letters, pulled, type Script } from './marbles/film.js';
+import { referenceDiagrams } from './marbles/reference-diagrams.js';
 import { filesIn, PAGES, read, root } from './pages.js';
 
 beforeEach(() => {
@@ -26,22 +27,10 @@ afterEach(() => {
 
 const DIAGRAMS = 'docs/marbles';
 
-/** An Observable of letters, so many frames apart. */
-const letters = (text: string, frames: number): Observable<string> =>
-  from(text).pipe(concatMap((letter, index) => of(letter).pipe(delay(index === 0 ? 0 : frames * FRAME_MS))));
-
-/** A generator function that shows what it was asked for. */
-const pulled = (text: string, seen: (symbol: string) => void): (() => Generator<string>) =>
-  function* () {
-    for (const letter of text) {
-      seen(letter);
-      yield letter;
-    }
-    seen('|');
-  };
-
 /** What each diagram shows, done: `npm run test:compat -- --project docs --update` writes text and picture anew. */
 const diagrams: Record<string, (film: Film) => Promise<string>> = {
+  ...referenceDiagrams,
+
   'worker-pool': (film) => {
     const scheduler = film.show('scheduler', letters('abcd', 2));
     const worker = film.workers(2, { a: 5, b: 2, c: 4, d: 2 });
@@ -224,22 +213,23 @@ describe.each(Object.entries(diagrams))('the marble diagram %s', (name, shoot) =
   });
 });
 
-it('draws everything that it has a text for, and shows it somewhere', () => {
-  const names = Object.keys(diagrams).sort();
-  expect(filesIn(DIAGRAMS, '.txt')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.txt`));
-  expect(filesIn(DIAGRAMS, '.svg')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.svg`));
-  const shown = PAGES.flatMap((page) =>
-    [...read(page).matchAll(/!\[[^\]]+\]\(\S*marbles\/([\w-]+)\.svg\)/g)].map(([, name]) => name),
-  );
-  expect([...new Set(shown)].sort()).toEqual(names);
-});
-
 const comments = filesIn('src', '.ts').flatMap((file) =>
   [...read(file).matchAll(/```marbles\n([\s\S]*?)```/g)].map(([, body]) => ({
     file,
     text: (body as string).replace(/^ *\* ?/gm, ''),
   })),
 );
+
+it('draws everything that it has a text for, and shows it somewhere', () => {
+  const names = Object.keys(diagrams).sort();
+  expect(filesIn(DIAGRAMS, '.txt')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.txt`).sort());
+  expect(filesIn(DIAGRAMS, '.svg')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.svg`).sort());
+  const shown = PAGES.flatMap((page) =>
+    [...read(page).matchAll(/!\[[^\]]+\]\(\S*marbles\/([\w-]+)\.svg\)/g)].map(([, name]) => name),
+  );
+  const inComments = names.filter((name) => comments.some(({ text }) => text === read(`${DIAGRAMS}/${name}.txt`)));
+  expect([...new Set([...shown, ...inComments])].sort()).toEqual(names);
+});
 
 it('has diagrams in doc comments', () => {
   expect(comments).not.toEqual([]);

@@ -38,6 +38,8 @@ export function traced<T, R>(solve: Solve<T, R>): Solve<T, R> {
  * @typeParam R - result.
  * @param solveBatch - the solver that you would give to `exposeBatchSolver`.
  * @returns a solver to give to `exposeBatchSolver` instead.
+ * @example
+ * {@includeCode ../../../../docs/snippets/guides/traced-batch.ts}
  */
 export function tracedBatch<T, R>(solveBatch: SolveBatch<T, R>): SolveBatch<T, R> {
   return traced(solveBatch as never) as never;

@@ -18,7 +18,7 @@ export interface ProgressOptions {
   readonly screen?: ProgressScreen | undefined;
   /** The word for a task: `'file'`, or `['entry', 'entries']` if the plural is irregular. Default `'task'`. */
   readonly unit?: string | readonly [one: string, many: string] | undefined;
-  /** Returns a line of your own, shown below the board. Called each time the board is drawn. */
+  /** Returns a line of your own, shown below the board. Called each time the board is drawn. Default: none. */
   details?(): string;
   /** Whether the board is removed at the end. Default false: it is replaced by one line that sums up the work. */
   readonly clear?: boolean | undefined;

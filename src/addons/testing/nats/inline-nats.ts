@@ -11,6 +11,15 @@ import { StreamStore } from './stream-store.js';
  * `serveWorkers`. They send the same messages as through a real server, but in memory. With `inlineWorker` on the
  * hosts, everything runs in virtual time, inside `TestScheduler.run` or under fake timers.
  *
+ * ```marbles
+ * bob dies: after ackWait, ada gets its task
+ *
+ * scheduler  (abc|)
+ * host ada   a========c===--b===----
+ * host bob   b======!---------------
+ * results    ---------A---C-----(B|)
+ * ```
+ *
  * If a function in the options throws, the host or controller of that message fails with its error.
  *
  * @param options - lost and delayed messages, and the limits of the server.

@@ -1,9 +1,23 @@
 import { type InlineWorkerOptions, inlineWorker } from 'rearguard/testing';
-import { type Observable, tap } from 'rxjs';
+import { concatMap, delay, from, type Observable, of, tap } from 'rxjs';
 import { vi } from 'vitest';
 import { marbleText, type Row } from './marble-text.js';
 
 export const FRAME_MS = 10;
+
+/** An Observable of letters, so many frames apart. */
+export const letters = (text: string, frames: number): Observable<string> =>
+  from(text).pipe(concatMap((letter, index) => of(letter).pipe(delay(index === 0 ? 0 : frames * FRAME_MS))));
+
+/** A generator function that shows what it was asked for. */
+export const pulled = (text: string, seen: (symbol: string) => void): (() => Generator<string>) =>
+  function* () {
+    for (const letter of text) {
+      seen(letter);
+      yield letter;
+    }
+    seen('|');
+  };
 
 /** A solver that takes as many frames as it is told for a task, and gives the letter as a capital; `false`: it throws at its first attempt. */
 export type Script = Readonly<Record<string, number>>;
@@ -12,9 +26,14 @@ export type Script = Readonly<Record<string, number>>;
 export class Film {
   private readonly rows: Row[] = [];
   private readonly begin = Date.now();
+  private readonly frameMs: number;
+
+  constructor(frameMs: number = FRAME_MS) {
+    this.frameMs = frameMs;
+  }
 
   get frame(): number {
-    return Math.round((Date.now() - this.begin) / FRAME_MS);
+    return Math.round((Date.now() - this.begin) / this.frameMs);
   }
 
   /** A row of marbles; returns what adds to it. */
@@ -47,7 +66,7 @@ export class Film {
               if (bad) reject(new Error(`no ${task}`));
               else resolve(task.toUpperCase());
             },
-            (script[task] ?? 1) * FRAME_MS,
+            (script[task] ?? 1) * this.frameMs,
           );
           signal.addEventListener('abort', () => {
             row?.('!');
@@ -70,7 +89,7 @@ export class Film {
 
   /** Lets so many frames pass and returns the text. */
   async develop(title: string, frames: number): Promise<string> {
-    for (let frame = 0; frame < frames; frame++) await vi.advanceTimersByTimeAsync(FRAME_MS);
+    for (let frame = 0; frame < frames; frame++) await vi.advanceTimersByTimeAsync(this.frameMs);
     return marbleText(title, this.rows);
   }
 

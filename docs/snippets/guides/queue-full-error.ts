@@ -1,0 +1,7 @@
+import { openPool } from 'rearguard';
+
+const pool = openPool(new URL('./words.worker.js', import.meta.url), { size: 1, maxQueue: 1 });
+
+const calls = ['runs', 'has to wait', 'is too much'].map((text) => pool.run(text).catch((error) => error.name));
+console.log(await Promise.all(calls));
+await pool.close();

@@ -1,0 +1,5 @@
+import { openPool } from 'rearguard';
+
+const pool = openPool(new URL('./missing.worker.js', import.meta.url), { size: 1 });
+
+await pool.ready.catch((error) => console.log(error.name));

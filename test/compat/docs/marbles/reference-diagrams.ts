@@ -1,0 +1,238 @@
+// The diagrams that only doc comments show.
+import { join } from 'node:path';
+import { drainOnSignals, fromThread, openPool, solveWith, workerPool } from 'rearguard';
+import { natsPool, serveWorkers } from 'rearguard/nats';
+import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
+import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
+import { concat, delay, type Observable, throwError } from 'rxjs';
+import { onTestFinished } from 'vitest';
+import { journalOn } from '../../../../src/addons/journal/file-journal.js';
+import { DISK } from '../../../../src/addons/journal/journal-file.js';
+import { folder } from '../../../support/journaled.js';
+import { Film, FRAME_MS, letters, pulled } from './film.js';
+
+const ONE = { size: 1, batch: 1 };
+const SECOND = 1_000;
+
+const at = (frame: number, act: () => unknown, frameMs = FRAME_MS): void => void setTimeout(act, frame * frameMs);
+
+/** Its row shows the error. */
+const watch = (stream$: Observable<unknown>) => stream$.subscribe({ error: () => undefined });
+
+/** A row of bars; returns a solver that takes so many frames. */
+function solverIn(film: Film, label: string, frames: number, frameMs = FRAME_MS) {
+  const row = film.bars(label);
+  return (task: string, context?: { readonly signal: AbortSignal }): Promise<string> => {
+    row(task);
+    return new Promise((resolve) => {
+      const end = (symbol: string): void => {
+        clearTimeout(timer);
+        context?.signal.removeEventListener('abort', abort);
+        row(symbol);
+        resolve(task.toUpperCase());
+      };
+      const abort = (): void => end('!');
+      const timer = setTimeout(end, frames * frameMs, '.');
+      context?.signal.addEventListener('abort', abort);
+    });
+  };
+}
+
+function withHooks(film: Film, title: string, afterTeardown: () => void): Promise<string> {
+  const scheduler = film.show('scheduler', letters('ab', 2));
+  const setup = solverIn(film, 'setup', 3);
+  const solve = solverIn(film, 'solve', 3);
+  const teardown = solverIn(film, 'teardown', 3);
+  const worker = inlineWorker(solve, { setup: () => setup('s'), teardown: () => teardown('t').then(afterTeardown) });
+  watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE })));
+  return film.develop(title, 24);
+}
+
+/** The second frame of a worker is its first answer. */
+function withCrash(film: Film, title: string, only: number | undefined): Promise<string> {
+  const scheduler = film.show('scheduler', letters('a', 1));
+  const faults = [{ worker: only, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
+  let attempts = 0;
+  const worker = film.workers(2, { a: 5 }, () => only === undefined || ++attempts === 1, { faults });
+  watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, maxAttempts: 2 })));
+  return film.develop(title, 40);
+}
+
+export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> = {
+  'solve-with': (film) => {
+    const source$ = film.show('source$', letters('abcd', 2));
+    const worker = film.workers(2, { a: 5, b: 2, c: 4, d: 4 });
+    watch(film.show('solveWith', source$.pipe(solveWith(worker, { size: 2, batch: 1 }))));
+    return film.develop('solveWith: each value is solved by a worker', 16);
+  },
+
+  'open-pool': (film) => {
+    const run = film.marbles('run()');
+    const close = film.marbles('close()');
+    const pool = openPool(film.workers(2, { a: 5, b: 2, c: 4 }), { size: 2, batch: 1 });
+    const result = film.marbles('results');
+    for (const [task, frame] of Object.entries({ a: 0, b: 1, c: 10 })) {
+      at(frame, () => {
+        run(task);
+        return pool.run(task).then(result);
+      });
+    }
+    at(12, () => {
+      close('!');
+      return pool.close().then(() => result('|'));
+    });
+    return film.develop('The workers stay until close()', 20);
+  },
+
+  hooks: (film) => withHooks(film, 'The life of a worker', () => undefined),
+
+  'teardown-error': (film) =>
+    withHooks(film, 'teardown throws, after all results', () => {
+      throw new Error('no teardown');
+    }),
+
+  solvers: (film) => {
+    const hashes = film.marbles('call.hash');
+    const counts = film.marbles('call.count');
+    const solve = solverIn(film, 'worker 1', 3);
+    const pool = openPool(inlineWorker({ hash: solve, count: solve }), ONE);
+    const result = film.marbles('results');
+    for (const [frame, task] of [...'abcxy'].entries()) {
+      at(frame, () => {
+        (task < 'x' ? hashes : counts)(task);
+        return pool.call[task < 'x' ? 'hash' : 'count'](task).then(result);
+      });
+    }
+    return film.develop('Two solvers take turns in one worker', 20);
+  },
+
+  window: (film) => {
+    const scheduler = film.show('scheduler', letters('abcde', 2));
+    const called = film.marbles('solveBatch');
+    const worker = inlineBatchWorker(async (tasks: string[]) => {
+      for (const task of tasks) called(task);
+      await new Promise<void>((resolve) => at(3, resolve));
+      return tasks.map((task) => task.toUpperCase());
+    });
+    const window = { size: 3, withinMs: 9 * FRAME_MS };
+    watch(film.show('pool$', workerPool({ scheduler, worker, size: 1, window })));
+    return film.develop('window: up to 3 tasks in one call', 20);
+  },
+
+  'from-thread': (film) => {
+    const scheduler = fromThread(exposeScheduler(pulled('abcde', film.marbles('its thread'))));
+    const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3 });
+    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, queueCapacity: 1 })));
+    return film.develop('The thread makes a task when there is room', 24);
+  },
+
+  signal: (film) => {
+    const scheduler = pulled('abcdefgh', film.marbles('scheduler'));
+    const signal = film.marbles('signal');
+    const worker = film.workers(1, { a: 4, b: 6 });
+    const givenUp = film.marbles('givenUp');
+    const pool$ = workerPool({ scheduler, worker, ...ONE, queueCapacity: 1 });
+    // The test runner has its own handlers for the usual signals.
+    drainOnSignals(pool$, { signals: ['SIGHUP'] });
+    onTestFinished(() => {
+      process.exitCode = undefined;
+    });
+    film.show('pool$', pool$).subscribe({ error: (error) => error.givenUp.forEach(givenUp) });
+    at(6, () => {
+      signal('!');
+      process.emit('SIGHUP', 'SIGHUP');
+    });
+    return film.develop('A signal: b is finished, c is given up', 20);
+  },
+
+  'retry-after': (film) => {
+    const scheduler = film.show('scheduler', letters('ab', 4));
+    const row = film.bars('worker 1');
+    let calls = 0;
+    const worker = inlineWorker(async (task: string) => {
+      row(task);
+      await new Promise<void>((resolve) => at(2, resolve));
+      row(++calls === 1 ? '!' : '.');
+      if (calls === 1) throw new RetryAfterError(6 * FRAME_MS);
+      return task.toUpperCase();
+    });
+    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE })));
+    return film.develop('a asks for a rest of 6, and b waits too', 20);
+  },
+
+  journal: (film) => {
+    const path = join(folder(), 'job.journal');
+    // A real disk does not answer in virtual time.
+    const journal = journalOn({ ...DISK, fdatasync: (_, done) => done(null) }, path);
+    const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3 });
+    const job$ = () => workerPool({ scheduler: [...'abcd'], id: (task) => task, worker, ...ONE, journal });
+    const first = watch(film.show('first run', job$()));
+    const second$ = film.show('second run', job$());
+    at(8, () => first.unsubscribe());
+    at(11, () => watch(second$));
+    return film.develop('The second run does what the first has left', 24);
+  },
+
+  'crash-fault': (film) => withCrash(film, 'faults: worker 1 crashes, and a runs again', 1),
+
+  'worker-lost': (film) => withCrash(film, 'maxAttempts 2: a ends two workers', undefined),
+
+  'task-error': (film) => {
+    const scheduler = film.show('scheduler', letters('abc', 3));
+    const worker = film.workers(2, { a: 2, b: 6, c: 9 }, (task) => task === 'b');
+    watch(film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1 })));
+    return film.develop('b throws: the stream ends, and c is aborted', 20);
+  },
+
+  'source-error': (film) => {
+    const failing$ = concat(
+      letters('ab', 2).pipe(delay(0)),
+      throwError(() => new Error('no more')),
+    );
+    const scheduler = film.show('scheduler', failing$);
+    const worker = film.workers(1, { a: 4, b: 4 });
+    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE })));
+    return film.develop('The error comes after the results', 20);
+  },
+
+  'overflow-error': (film) => {
+    const scheduler = film.show('scheduler', letters('abcdef', 1));
+    const worker = film.workers(1, { a: 5, b: 5, c: 5 });
+    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, queueCapacity: 1, overflow: { limit: 1 } })));
+    return film.develop('overflow: limit 1, and d is one too many', 24);
+  },
+
+  'queue-full': (film) => {
+    const tasks$ = film.show('run()', letters('abcd', 2));
+    const pool = openPool(film.workers(1, { a: 5, b: 4, d: 4 }), { ...ONE, maxQueue: 1 });
+    const rejected = film.marbles('rejected');
+    const result = film.marbles('results');
+    tasks$.subscribe((task) => void pool.run(task).then(result, () => rejected(task)));
+    return film.develop('maxQueue 1: c finds no place', 20);
+  },
+
+  'lost-host': () => {
+    const film = new Film(SECOND);
+    const connection = inlineNats();
+    const scheduler = pulled('abc', film.marbles('scheduler'));
+    for (const host of ['ada', 'bob']) {
+      const worker = inlineWorker(solverIn(film, `host ${host}`, 4, SECOND));
+      serveWorkers({ connection, name: 'letters', host, worker, size: 1 });
+    }
+    watch(film.show('results', natsPool({ connection, name: 'letters', scheduler, ackWait: 8 * SECOND })));
+    at(2, () => connection.host('bob').kill(), SECOND);
+    return film.develop('bob dies: after ackWait, ada gets its task', 24);
+  },
+
+  'take-over': () => {
+    const film = new Film(SECOND);
+    const connection = inlineNats();
+    const where = { connection, name: 'letters' };
+    serveWorkers({ ...where, worker: inlineWorker(solverIn(film, 'host', 4, SECOND)), size: 1 });
+    for (const label of ['controller 1', 'controller 2']) {
+      watch(film.show(label, natsPool({ ...where, scheduler: [...'abcd'] })));
+    }
+    at(5, () => connection.controller(0).cutOff(6 * SECOND), SECOND);
+    return film.develop('Controller 1 is cut off, and 2 takes over', 30);
+  },
+};
