@@ -17,7 +17,7 @@ export interface BundleWorkersOptions {
 /** Options of `bundleWorkers.esbuild`. An option that is `undefined` has its default. */
 export interface EsbuildWorkersOptions extends BundleWorkersOptions {
   /**
-   * Puts the workers into the program itself, so that the build is one file. For single executables, and for functions in the cloud that
+   * Only for esbuild: puts the workers into the program itself, so that the build is one file. For single executables, and for functions in the cloud that
    * are uploaded as one file. The worker file must not use `await` outside of functions. Default: false.
    */
   readonly inline?: boolean | undefined;

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -20,7 +20,8 @@ const DESKTOP = { width: 1280, height: 900 };
 const PAGES = {
   'the landing page': 'index.html',
   'a guide': 'documents/Flow.html',
-  'a page of the reference': 'interfaces/rearguard.PoolOptions.html',
+  'a page of options': 'interfaces/rearguard.PoolOptions.html',
+  'the page of a function': 'functions/rearguard.openPool.html',
   'a page with wide tables': 'documents/Reliability.html',
 };
 
@@ -156,4 +157,96 @@ test('"Next" leads through every page in the order of the menu, "Previous" back'
   expect(names[0]).toBe('Getting_started.html');
   expect(menu.map((path) => linked(path, 'next'))).toEqual([...names.slice(1), undefined]);
   expect(menu.map((path) => linked(path, 'prev'))).toEqual([undefined, ...names.slice(0, -1)]);
+});
+
+describe('the reference', () => {
+  const pagesIn = (...folders: string[]): string[] =>
+    folders.flatMap((folder) => readdirSync(join(HOME, 'dist', folder)).map((file) => `${folder}/${file}`));
+
+  /** What pages consist of, in order, and the rows of their tables of options. They are parsed, but not shown. */
+  async function outlines(paths: string[]) {
+    const page = await open('index.html', { viewport: DESKTOP });
+    const sources = paths.map((path) => readFileSync(join(HOME, 'dist', path), 'utf8'));
+    return page.evaluate((all) => {
+      const PARTS = {
+        text: '.tsd-comment > p',
+        marbles: 'img',
+        example: 'pre',
+        table: 'table',
+        type: '.tsd-signature',
+      };
+      return all.map((html) => {
+        const content = new DOMParser().parseFromString(html, 'text/html').querySelector('.col-content') as Element;
+        const parts = [...content.querySelectorAll(Object.values(PARTS).join())].map(
+          (element) => Object.entries(PARTS).find(([, selector]) => element.matches(selector))?.[0],
+        );
+        const options = [...content.querySelectorAll('tr:has([data-column="Default"])')].map((row) =>
+          [...row.children].map((cell) => cell.textContent.trim().replaceAll(/\s+/g, ' ')),
+        );
+        return { name: content.querySelector('h1')?.textContent, parts: [...new Set(parts)], options };
+      });
+    }, sources);
+  }
+
+  /** These only observe or wrap something, or report a state: a diagram would show nothing of their own. */
+  const WITHOUT_MARBLES = [
+    ...['sharedPool', 'transfer', 'readJournal', 'bundleWorkers'],
+    ...['showProgress', 'report', 'trace', 'serveBoard', 'instrument', 'traced', 'tracedBatch'],
+    ...['RearguardError', 'OptionError', 'SpawnError', 'JournalError'],
+    ...['ConnectionError', 'ServerVersionError', 'RunEndedError', 'RunDeletedError', 'StorageFullError'],
+  ];
+
+  test('each function and class opens with what it does, a marble diagram and an example', async () => {
+    const pools = ['Pool', 'WorkerPool', 'PausableObservable'].map((name) => `interfaces/rearguard.${name}.html`);
+    const pages = await outlines([
+      ...pagesIn('functions', 'classes'),
+      'variables/rearguard_plugin.bundleWorkers.html',
+      ...pools,
+    ]);
+    expect(pages.length).toBeGreaterThan(45);
+    for (const { name = '', parts } of pages) {
+      const opening = WITHOUT_MARBLES.includes(name) ? ['text', 'example'] : ['text', 'marbles', 'example'];
+      expect.soft(parts.slice(0, opening.length), name).toEqual(opening);
+    }
+  });
+
+  test('each option has a type, a default and a meaning', async () => {
+    const pages = await outlines(pagesIn('functions', 'interfaces'));
+    const rows = pages.flatMap(({ name, options }) => options.map((cells) => [name, ...cells]));
+    expect(rows.length).toBeGreaterThan(300);
+    expect(rows.filter((cells) => cells.includes(''))).toEqual([]);
+  });
+
+  test.each([
+    'functions/rearguard.workerPool.html',
+    'functions/rearguard.solveWith.html',
+    'functions/rearguard.openPool.html',
+    'interfaces/rearguard.PoolOptions.html',
+  ])('%s has the options in a table, before any signature', async (path) => {
+    const [{ parts = [], options = [] } = {}] = await outlines([path]);
+    expect(parts.filter((part) => part === 'table' || part === 'type')).toEqual(['table', 'type']);
+    const meaning = 'Number of tasks that are pulled ahead of the workers, a whole number from 1.';
+    expect(options).toContainEqual(['queueCapacity', 'number', '1,024', meaning]);
+  });
+
+  test.each([PHONE, DESKTOP])('the menu lists it by use, and breaks no name, $width px wide', async (viewport) => {
+    const page = await open('functions/rearguard.workerPool.html', { viewport });
+    if (viewport === PHONE) await page.locator('#tsd-toolbar-menu-trigger').click();
+    const menu = page.locator('details:has(> [data-key="Reference"])');
+    await menu.locator('details').evaluateAll((groups) => groups.map((group) => group.setAttribute('open', '')));
+    const links = await menu.locator('a > span').evaluateAll((all) =>
+      all.map((span) => {
+        const text = document.createRange();
+        text.selectNodeContents(span);
+        const lines = new Set([...text.getClientRects()].filter(({ width }) => width > 0).map(({ top }) => top));
+        const fits =
+          text.getBoundingClientRect().right <= (span.closest('nav') as Element).getBoundingClientRect().right;
+        return { name: span.textContent, isWhole: lines.size === 1 && fits };
+      }),
+    );
+    const names = links.map(({ name }) => name);
+    expect(names.slice(0, 4)).toEqual(['Overview', 'workerPool', 'solveWith', 'openPool']);
+    expect(names).not.toContain('Solved');
+    expect(links.filter(({ isWhole }) => !isWhole)).toEqual([]);
+  });
 });
