@@ -31,6 +31,7 @@ export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/time
 export { PoolMembership } from '../quorum/pool-members.js';
 export type { MemberHandle } from '../quorum/quorum-members.js';
 export { makeSink, type ResultConsumer } from '../results/make-sink.js';
+export { orderedSink } from '../results/ordered-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { RetryAfterError } from '../worker/retry-after-error.js';
 export { selectSolver } from '../worker/select-solver.js';
@@ -38,7 +39,6 @@ export { windowSolver } from '../worker/window-solver.js';
 export { ADDONS, type DuplicateQueue, Duplicates, KeyPolicy } from './addons/eager-addons.js';
 export { takeAddonsFrom } from './addons/pool-addons.js';
 export { drainOnSignals } from './api/drain-on-signals.js';
-export type { NamedPool } from './api/named-pool.js';
 export { Pool } from './api/pool.js';
 export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';

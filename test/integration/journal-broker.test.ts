@@ -23,7 +23,7 @@ const messageOf = (n: number) => {
   return { n, answers, answer: (text: string) => void answers.push(text) };
 };
 type Message = ReturnType<typeof messageOf>;
-type Options = SolveOptions<Message, string>;
+type Options = SolveOptions<Message, string, string, number>;
 
 function consumer(given: Options = {}) {
   const path = join(folder(), 'job.journal');
@@ -33,7 +33,7 @@ function consumer(given: Options = {}) {
     if (n === BAD) throw new Error('bad');
     return `${n}!`;
   };
-  const pool = openPool<Message, string>(inlineWorker(solve) as never, { size: 1 });
+  const pool = openPool(inlineWorker(solve), { size: 1 });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions, disk = DISK): Options => ({
@@ -149,10 +149,18 @@ it('finds each of many outcomes', async () => {
   await pool.close();
 });
 
-it('gives back the messages behind one whose id throws', async () => {
-  const { pool, run } = consumer({ id: ({ n }) => (n === 2 ? JSON.parse('no id') : String(n)) });
+it('fails a message whose id throws, and goes on', async () => {
+  const { pool, run, letters } = consumer({ id: ({ n }) => (n === 2 ? JSON.parse('no id') : String(n)) });
   const messages = upTo(4).map(messageOf);
-  await expect(run(messages)).rejects.toThrow('the option id threw');
-  expect(answersOf(messages)).toEqual(['0!', '1!', 'cancelled', 'cancelled']);
+  await run(messages);
+  expect([answersOf(messages), letters]).toEqual([['0!', '1!', 'failed', '3!'], [2]]);
+  await pool.close();
+});
+
+it('gives back the messages behind one whose id ends the stream', async () => {
+  const { pool, run } = consumer({ id: ({ n }) => n as never });
+  const messages = upTo(2).map(messageOf);
+  await expect(run(messages)).rejects.toThrow('the option id must return a string');
+  expect(answersOf(messages)).toEqual(['cancelled', 'cancelled']);
   await pool.close();
 });

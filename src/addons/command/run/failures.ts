@@ -1,11 +1,11 @@
 import { Buffer } from 'node:buffer';
 import { closeSync, fstatSync, ftruncateSync, openSync, realpathSync, statSync, unlinkSync } from 'node:fs';
 import type { DeadLetter } from '../../../base/contract/outcome.js';
-import { withPlace } from '../../monitor/report/error-place.js';
+import { errorPlace, withPlace } from '../../monitor/report/error-place.js';
 import { UsageError } from '../command-line.js';
 import { type RawText, rawBytes } from '../exec/raw-text.js';
 import { STDIN } from './input-files.js';
-import { jsonLine, plainError, taskLine } from './json-line.js';
+import { jsonLine, noJsonError, plainError, taskLine } from './json-line.js';
 import { AppendedFile, type OutputFile, ReplayedFile } from './output-files.js';
 import type { RunArguments } from './run-arguments.js';
 import { hasContent, noteOf } from './run-files.js';
@@ -19,7 +19,7 @@ const MOST_TEXT = 100;
 const short = (text: string): string => (text.length > MOST_TEXT ? `${text.slice(0, MOST_TEXT)}…` : text);
 
 const letter = (task: string, error: Error, attempts: number): string =>
-  `{"task":${task},"error":${jsonLine(plainError(error))},"attempts":${attempts}}`;
+  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}}`;
 
 /** Tells of each task that has failed and of each broken line: on stderr, in the dead letter file, among the outcomes. */
 export class Failures {
@@ -63,8 +63,7 @@ export class Failures {
 
   /** The task was solved, but its result cannot be written. The promise resolves once that is told. */
   unwritable(task: unknown, cause: Error): Promise<void> | undefined {
-    const error = new Error(`the result is no JSON: ${cause.message.split('\n')[0]}`);
-    return this.task({ task, error, attempts: 1 });
+    return this.task({ task, error: noJsonError(cause), attempts: 1 });
   }
 
   line({ at, input, error }: BrokenLine): void {
