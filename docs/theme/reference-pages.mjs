@@ -138,6 +138,8 @@ export class ReferenceContext extends DefaultThemeRenderContext {
   }
 
   #typeParameters({ typeParameters }) {
-    return typeParameters?.length > 0 && this.typeParameters(typeParameters);
+    if (!typeParameters?.length) return undefined;
+    const summary = h('summary', null, 'Type parameters');
+    return h('details', { class: 'type-parameters' }, summary, this.typeParameters(typeParameters));
   }
 }

@@ -12,9 +12,13 @@ import { checkSerializer } from './protocol/check-serializer.js';
 /**
  * Runs the tasks of a scheduler on many machines. It is `workerPool` with hosts (`serveWorkers`) for its crew, and takes the same options, except those of the workers.
  *
- * ```text
- * scheduler ─► queue ═► hosts ═► RESULTS on the server ═► pool$
- *    ◄──────────── credits ◄────────────────────────────────┘
+ * ```marbles
+ * bob dies: after ackWait, ada gets its task
+ *
+ * scheduler  (abc|)
+ * host ada   a========c===--b===----
+ * host bob   b======!---------------
+ * results    ---------A---C-----(B|)
  * ```
  *
  * Each outcome is stored before it is delivered. A controller that crashed and is restarted with the same `run` continues where it stopped, with its order, keys, child tasks and retries.

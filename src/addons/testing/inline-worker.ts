@@ -15,6 +15,15 @@ export interface InlineWorkerOptions {
 /**
  * Makes a worker that runs on the current thread, for tests. Give it to `workerPool` or `openPool` in place of a URL.
  *
+ * ```marbles
+ * faults: worker 1 crashes, and a runs again
+ *
+ * scheduler  (a|)
+ * worker 1   a=======!--------
+ * worker 2   --------a====----
+ * pool$      -------------(A|)
+ * ```
+ *
  * Tasks and results are cloned and travel in the same messages as with a thread, so a value that cannot be cloned fails
  * here as well. A solver that blocks also blocks the test. A function with parameters would work in the same way, but
  * the pool warns about it, because you may have expected a thread.
@@ -46,11 +55,22 @@ export function inlineWorker<T, R, S extends Solvers | CallableFunction = never>
  * Like `inlineWorker`, for a batch solver; see `exposeBatchSolver`. The pool needs the option `window`, whose `withinMs`
  * is virtual time inside `TestScheduler.run`.
  *
+ * ```marbles
+ * window: up to 3 tasks in one call
+ *
+ * scheduler   a-b-c-----d-----(e|)
+ * solveBatch  ----(abc)-------(de)-------
+ * pool$       -----------(ABC)------(DE|)
+ * ```
+ *
  * @param solveBatch - solves one window of tasks.
  * @param hooks - `setup`, `onBroadcast` and `teardown`, as in `exposeSolver`.
  * @param options - faults to inject. A window is one frame.
  * @returns the worker, to be given as the `worker` of a pool.
  * @throws OptionError: `solveBatch` is not a function, or a hook or an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/inline-batch.ts}
+ * {@includeCode ../../../docs/snippets/guides/inline-batch.out}
  */
 export function inlineBatchWorker<T, R>(
   solveBatch: SolveBatch<T, R>,

@@ -650,7 +650,10 @@ export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerInput<U, R>>
    * `fromThread(…)`, or a function that makes one of these for each run.
    */
   readonly scheduler: Scheduler<T>;
-  /** What solves the tasks; see `WorkerInput`. */
+  /**
+   * The URL of a worker file: one that calls `exposeSolver`, or, as it is, one that calls `expose` of threads.js or a plain
+   * module. Plain modules need Node. For factories, and for solvers without a thread, see `WorkerInput`.
+   */
   readonly worker: W;
 }
 

@@ -19,10 +19,23 @@ type Openable<S, A> = [A] extends [true]
       : unknown;
 
 /**
- * Opens a pool that lives as long as the application. Use `run` for single tasks and `solve` or `outcomes` for streams
+ * Opens a pool that lives as long as the application. Use `Pool.run` for single tasks and `Pool.solve` for streams
  * of tasks, as many at the same time as you like.
  *
- * The workers start at once. While they are ready and idle, they do not keep the process alive. A program that forgets
+ * ```marbles
+ * The workers stay until close()
+ *
+ * run()     ab--------c-------
+ * close()   ------------!-----
+ * worker 1  a====-----c===----
+ * worker 2  -b=---------------
+ * results   ---B-A--------(C|)
+ * ```
+ *
+ * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
+ * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
+ *
+ * **Lifetime** The workers start at once. While they are ready and idle, they do not keep the process alive. A program that forgets
  * to call `close` therefore still ends, but its `teardown` hooks do not run.
  *
  * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
@@ -35,6 +48,7 @@ type Openable<S, A> = [A] extends [true]
  * @throws OptionError: an option is unknown or invalid. No worker was started. While no worker can be started, the
  * calls reject with `SpawnError`.
  * @example
+ * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
  */
 export function openPool<T, R, S = unknown, A extends boolean | undefined = boolean>(

@@ -52,9 +52,21 @@ const NO_OPTIONS: CallOptions = /* @__PURE__ */ bareObject();
 /**
  * A pool that lives as long as the application. Made by `openPool`.
  *
+ * ```marbles
+ * The workers stay until close()
+ *
+ * run()     ab--------c-------
+ * close()   ------------!-----
+ * worker 1  a====-----c===----
+ * worker 2  -b=---------------
+ * results   ---B-A--------(C|)
+ * ```
+ *
  * @typeParam T - task.
  * @typeParam R - result.
  * @typeParam S - the named solvers, such as `{ hash(file: string): string }`. If there is no other, `T` and `R` are `never`.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
  */
 export class Pool<T, R, S = unknown> implements AsyncDisposable {
   /**

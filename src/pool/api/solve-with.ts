@@ -15,8 +15,20 @@ type CrewOptions<T, A, K> = { readonly spread?: A } & ('quorum$' extends K
 /**
  * Returns an operator that solves the tasks of an Observable: `source$.pipe(solveWith(pool))`.
  *
+ * ```marbles
+ * solveWith: each value is solved by a worker
+ *
+ * source$    a-b-c-(d|)
+ * worker 1   a====-d======----
+ * worker 2   --b=c======------
+ * solveWith  ----BA-----C-(D|)
+ * ```
+ *
  * With an open pool, the tasks share its crew. With a worker, each subscription starts a crew of its own, which stops
- * before the result completes or errors.
+ * before the result completes or errors. Only then does it take `PoolOptions`, such as `size`.
+ *
+ * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
+ * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
  *
  * **Backpressure** When its queue is full, it pauses the stages before it, across ordinary operators: `pullFrom`,
  * `mapAsync` and other pools. Later stages can pause it in turn. The `overflow` policy applies to a source that cannot be
@@ -33,12 +45,14 @@ type CrewOptions<T, A, K> = { readonly spread?: A } & ('quorum$' extends K
  * @typeParam U - what the worker takes; it differs from `T` with the option `payload`.
  * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
  * @param solver - an open pool, or what solves the tasks; see `WorkerInput`.
- * @param options - options of the stream, and with a worker those of its crew.
+ * @param options - the `SolveOptions` of the stream. With a worker, also the `PoolOptions` of its crew.
  * @returns an operator. The Observable that it returns behaves like that of `Pool.solve`, or like that of `workerPool`.
  * @throws OptionError: an option is unknown or invalid. Thrown when `solveWith` is called with an open pool, and when the
  * operator is applied, by `pipe`, with a worker.
  * @example
+ * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  * {@includeCode ../../../docs/snippets/guides/first-pipeline.ts}
+ * {@includeCode ../../../docs/snippets/guides/first-pipeline.out}
  */
 export function solveWith<
   T,

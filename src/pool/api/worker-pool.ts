@@ -24,6 +24,9 @@ import { WorkerPool } from './worker-pool-observable.js';
  * pool$      ----BA-----(CD|)
  * ```
  *
+ * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
+ * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
+ *
  * **Backpressure** At most `queueCapacity + size × concurrency` tasks of the scheduler are pulled and unsettled at any
  * time. An Observable is paused if it comes from this package; otherwise its `overflow` policy applies. Results that wait
  * for a later stage of the pipe or for `processResult` count against `resultCapacity` and `resultBytes`, so a slow
@@ -61,7 +64,8 @@ import { WorkerPool } from './worker-pool-observable.js';
  * - the reason of the signal, or what `processResult` threw.
  * @throws OptionError: an option is missing, unknown or invalid. Nothing was started.
  * @example
- * {@includeCode ../../../docs/snippets/readme/stream.ts}
+ * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
+ * {@includeCode ../../../docs/snippets/guides/first-mission.ts}
  */
 export function workerPool<
   T,

@@ -26,10 +26,12 @@ export type StartScheduler = (
  * Runs a scheduler in a thread of its own. Use it for a scheduler that takes much computing time and would block your
  * thread.
  *
- * ```text
- * your thread    request 3 ────────────── request 2 ──────
- *                    ╲       ╱ a b c          ╲    ╱ d e
- * its thread     ─────a──b──c─(waits)──────────d──e─(waits)
+ * ```marbles
+ * The thread makes a task when there is room
+ *
+ * its thread  (ab)--c--d--e--|
+ * worker 1    a=====b==c==d==e==----
+ * pool$       ------A--B--C--D--(E|)
  * ```
  *
  * **Backpressure** The scheduler is asked for no more tasks than there is room for, like an iterable on your thread.
