@@ -6,6 +6,7 @@
  * @group Reference
  */
 
+/** @hidden threads.js documents these. */
 export {
   BlobWorker,
   DefaultSerializer,

@@ -1,11 +1,14 @@
 // The entry points export few names. `typedoc-plugin-missing-exports` gives a page to each other type that these refer to.
-import { Converter, makeRecursiveVisitor } from 'typedoc';
+import { Converter, makeRecursiveVisitor, ReflectionKind } from 'typedoc';
 
 const pagesOf = (project) => project.children.flatMap((module) => module.children);
 
 let exported;
 
 export const isExported = (page) => exported.has(page);
+
+/** An alias that nobody can import and that has no comment is a step in computing a type. */
+const isStep = (each) => each.kindOf(ReflectionKind.TypeAlias) && !each.comment && !isExported(each);
 
 /** The plugin also follows members that are `@internal`, into all of the sources. */
 function removeUnreachable({ project }) {
@@ -15,7 +18,7 @@ function removeUnreachable({ project }) {
     reflection: ({ declaration }) => reach(declaration),
   });
   function reach(each) {
-    if (!each || reached.has(each)) return;
+    if (!each || reached.has(each) || isStep(each)) return;
     reached.add(each);
     for (const type of [each.type, each.default, each.extendedTypes].flat()) type?.visit(types);
     each.traverse(reach);

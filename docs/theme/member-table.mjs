@@ -1,6 +1,6 @@
 // Tables of options and other members, made from their doc comments.
 // The meaning is the first sentence of a comment. The default is what follows the word "Default", up to a colon or a full stop.
-import { DeclarationReflection, JSX, ReflectionKind, ReflectionType, UnionType } from 'typedoc';
+import { DeclarationReflection, JSX, ReflectionFlags, ReflectionKind, ReflectionType, UnionType } from 'typedoc';
 import { commentOf, isOptions } from './reference-groups.mjs';
 
 const h = JSX.createElement;
@@ -12,21 +12,23 @@ const textOf = (member) =>
   (commentOf(member)?.summary ?? []).map(({ kind, text }) => (kind === 'inline-tag' ? `\`${text}\`` : text)).join('');
 
 function meaningOf(member) {
-  if (commentOf(member)?.getTag('@deprecated')) return 'Deprecated.';
   const [sentence] = FIRST_SENTENCE.exec(textOf(member));
   return sentence && `${sentence}.`;
 }
 
 const defaultOf = (member) => (member.flags.isOptional ? DEFAULT.exec(textOf(member))?.[1] : '**required**');
 
-const functionType = ({ signatures, parent }) =>
-  new ReflectionType(
-    Object.assign(new DeclarationReflection('__type', ReflectionKind.TypeLiteral, parent), { signatures }),
-  );
+function functionType({ signatures, parent }) {
+  const literal = new DeclarationReflection('__type', ReflectionKind.TypeLiteral, parent);
+  // That of an optional method would begin with a question mark.
+  literal.signatures = signatures.map((each) => Object.create(each, { flags: { value: new ReflectionFlags() } }));
+  return new ReflectionType(literal);
+}
 
-/** `{ f(): void }['f']` is how the sources write a function that is checked like a method. */
+/** `{ f(): void }['f']` is how the sources write a function that is checked like a method. `W` is shown as its default. */
 function plain(type) {
   if (type.type === 'union') return new UnionType(type.types.map(plain));
+  if (type.reflection?.default?.typeArguments) return type.reflection.default;
   const method = type.type === 'indexedAccess' && type.objectType.declaration?.children?.[0];
   return method?.signatures ? functionType(method) : type;
 }

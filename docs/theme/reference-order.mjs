@@ -43,7 +43,8 @@ export const USES = {
   ],
   'Watch a pool': ['PoolStatus', 'showProgress', 'report', 'trace', 'serveBoard', 'rearguard/otel'],
   'Resume a job': ['rearguard/journal'],
-  'Use many machines': ['natsPool', 'openNatsPool', 'serveWorkers', 'WorkerHost', 'rearguard/nats'],
+  'Use many machines': ['natsPool', 'openNatsPool', 'serveWorkers', 'WorkerHost', 'HostsOf', 'rearguard/nats'],
+  'Come from threads.js': ['rearguard/threads'],
   'Test and bundle': ['rearguard/testing', 'bundleWorkers'],
 };
 

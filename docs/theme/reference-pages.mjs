@@ -45,7 +45,7 @@ export class ReferenceContext extends DefaultThemeRenderContext {
       all(this.#signatureBox(getter), this.commentSummary(getter), this.commentTags(getter));
     this.reflectionTemplate = ({ model }) => {
       if (model.isProject()) return this.#overview();
-      if (model.kindOf(ReflectionKind.Module)) return moduleReflection(model);
+      if (model.kindOf(ReflectionKind.SomeModule)) return moduleReflection(model);
       if (model.kindOf(ReflectionKind.Function)) return this.#callable(model, 'h2');
       if (!model.type) return this.#withMembers(model);
       const opening = this.#opening(model.comment, 'h2', () => this.#options(model, 'h2'));
@@ -55,13 +55,18 @@ export class ReferenceContext extends DefaultThemeRenderContext {
 
   #title() {
     const { model } = this;
-    const link = (to, text) => h('a', { href: this.urlTo(to) }, text);
-    const kind = ReflectionKind.singularString(model.kind);
-    const place = model.parent?.kindOf(ReflectionKind.Module)
-      ? [kind, isExported(model) ? ' in ' : ', not exported, used by ', link(model.parent, model.parent.name)]
-      : !model.isProject() && 'Entry point';
     const title = model.isProject() ? 'Reference' : model.name;
-    return h('div', { class: 'tsd-page-title' }, h('h1', null, title), place && h('p', { class: 'place' }, place));
+    return h('div', { class: 'tsd-page-title' }, h('h1', null, title), h('p', { class: 'place' }, this.#place()));
+  }
+
+  #place() {
+    const { model } = this;
+    const { parent } = model;
+    if (model.isProject()) return 'The functions, classes and main types of all entry points, by use';
+    if (parent.isProject()) return 'Entry point';
+    const isHelper = parent.kindOf(ReflectionKind.Module) && !isExported(model);
+    const link = h('a', { href: this.urlTo(parent) }, parent.name);
+    return [ReflectionKind.singularString(model.kind), isHelper ? ', not exported, used by ' : ' in ', link];
   }
 
   #overview() {

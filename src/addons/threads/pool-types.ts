@@ -40,7 +40,7 @@ export interface PoolOptions {
   concurrency?: number | undefined;
   /** Number of tasks that may wait beyond `size × concurrency`, from 0. Then `queue` throws. Default `Infinity`. */
   maxQueuedJobs?: number | undefined;
-  /** Names the pool in the message of a `WorkerLostError`. */
+  /** Names the pool in the message of a `WorkerLostError`. Default: none. */
   name?: string | undefined;
 }
 

@@ -24,7 +24,7 @@ export interface ResourceLimits {
   readonly maxYoungGenerationSizeMb?: number | undefined;
   /** Size of the memory for compiled code. Default: that of V8. */
   readonly codeRangeSizeMb?: number | undefined;
-  /** Size of the stack, from 0.5. Default 4. */
+  /** Size of the stack in MiB, from 0.5. Default 4. */
   readonly stackSizeMb?: number | undefined;
 }
 

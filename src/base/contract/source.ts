@@ -142,7 +142,7 @@ export interface Overflow {
   /**
    * Maximum size of the tasks that wait to be requested: a whole number of bytes from 1, or `Infinity`. Sizes are
    * estimated as for `queueBytes`, and each task counts 32 bytes more. The error comes at once, and cancels the tasks
-   * that were accepted. Default 256 MiB, which is over six million numbers.
+   * that were accepted. Default 256 MiB: over six million numbers.
    */
   readonly bytes?: number | undefined;
   /**

@@ -58,7 +58,11 @@ export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, Solv
   readonly scheduler: Scheduler<T>;
   /** Maximum number of results that are under way or wait to be taken, a whole number from 1. It is lower if they would exceed `queueBytes`. Default: `queueCapacity`, at least 1,024 and twice the slots of the hosts. */
   readonly resultCapacity?: number | undefined;
-  /** @deprecated The old name of `batch`. */
+  /**
+   * The old name of `batch`. Default: `batch`.
+   *
+   * @deprecated Use `batch`.
+   */
   readonly chunk?: 'auto' | number | undefined;
   /** Milliseconds of silence after which another controller with the same `run` takes over from this one, from 500. Default 3,000. */
   readonly leaseTimeout?: number | undefined;
