@@ -61,7 +61,7 @@ document.addEventListener('DOMContentLoaded', () => {
     const byKeyboard = detail === 0;
     if (!byKeyboard) return;
     for (const type of released) trigger.dispatchEvent(new Event(type, { cancelable: true }));
-    document.querySelector('.site-menu a').focus();
+    document.querySelector('.site-menu summary').focus();
   });
   document.addEventListener('keydown', ({ key }) => {
     if (key !== 'Escape' || !document.documentElement.classList.contains('has-menu')) return;

@@ -1,6 +1,6 @@
 // Tables of options and other members, made from their doc comments.
 // The meaning is the first sentence of a comment. The default is what follows the word "Default", up to a colon or a full stop.
-import { DeclarationReflection, JSX, ReflectionFlags, ReflectionKind, ReflectionType, UnionType } from 'typedoc';
+import { DeclarationReflection, JSX, ReflectionKind, ReflectionType, UnionType } from 'typedoc';
 import { commentOf, isOptions } from './reference-groups.mjs';
 
 const h = JSX.createElement;
@@ -21,7 +21,7 @@ const defaultOf = (member) => (member.flags.isOptional ? DEFAULT.exec(textOf(mem
 function functionType({ signatures, parent }) {
   const literal = new DeclarationReflection('__type', ReflectionKind.TypeLiteral, parent);
   // That of an optional method would begin with a question mark.
-  literal.signatures = signatures.map((each) => Object.create(each, { flags: { value: new ReflectionFlags() } }));
+  literal.signatures = signatures.map((each) => Object.create(each, { parent: { value: literal } }));
   return new ReflectionType(literal);
 }
 

@@ -20,7 +20,11 @@ export function documented(project, name) {
     .find(Boolean);
 }
 
-const isCallable = (each) => each.kindOf(ReflectionKind.Function | ReflectionKind.Class | ReflectionKind.Variable);
+/** A variable whose type is an interface holds functions, as `bundleWorkers` does. */
+const isCallable = (each) =>
+  each.kindOf(ReflectionKind.Variable)
+    ? each.type.reflection
+    : each.kindOf(ReflectionKind.Function | ReflectionKind.Class);
 
 /** `USES` with pages in place of names. */
 export function pagesByUse(project) {

@@ -57,7 +57,6 @@ export const OPTION_TOPICS = {
     'host',
     'labels',
     'slots',
-    'on',
     'shared',
     'ackWait',
     'hostTimeout',
@@ -70,7 +69,7 @@ export const OPTION_TOPICS = {
   Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress', 'total'],
   Failures: ['retry', 'timeout', 'grace', 'deadLetters', 'maxAttempts', 'rerun', 'journal'],
   Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes', 'overflow', 'onDropped'],
-  Scheduling: ['priority', 'rate', 'key', 'perKey', 'id', 'affinity', 'patience', 'window', 'policies'],
+  Scheduling: ['priority', 'rate', 'key', 'perKey', 'id', 'affinity', 'patience', 'on', 'window', 'policies'],
   Messages: ['payload', 'transferTask', 'batch', 'chunk', 'checkClones'],
   'Threads and processes': ['isolation', 'name', 'logs', 'env', 'execArgv', 'cwd', 'resourceLimits'],
   'Starting and stopping': [

@@ -6,6 +6,9 @@ import { optionSections, pagesByUse } from './reference-groups.mjs';
 
 const h = JSX.createElement;
 const all = (...children) => h(JSX.Fragment, null, children);
+const prose = (content) => h('div', { class: 'tsd-typography' }, content);
+
+const TERMS = { '@returns': 'Returns', '@throws': 'Throws', '@deprecated': 'Deprecated', '@see': 'See' };
 
 /** A paragraph such as "**Backpressure** …". The details of a comment begin with the first one. */
 const DETAIL = /(?<=\n\n)\*\*/;
@@ -34,29 +37,34 @@ export class ReferenceContext extends DefaultThemeRenderContext {
 
   constructor(...given) {
     super(...given);
-    const { header, memberDeclaration, moduleReflection } = this;
-    const typeOnly = (alias) => all(memberDeclaration(withoutOpening(alias)), this.#typeParameters(alias));
-
+    const { header } = this;
     this.header = (page) => (page.model.isDeclaration() || page.url === 'modules.html' ? this.#title() : header(page));
+    // Without the link to the project, which is the overview in the menu.
+    this.navigation = () =>
+      h('nav', { class: 'tsd-navigation' }, h('ul', { class: 'tsd-small-nested-navigation', id: 'tsd-nav-container' }));
     // "Optional" and "Readonly" before nearly every name.
     this.reflectionFlags = () => all();
     this.memberSignatures = (method) => this.#callable(method, 'h4');
     this.memberGetterSetter = ({ getSignature: getter }) =>
-      all(this.#signatureBox(getter), this.commentSummary(getter), this.commentTags(getter));
+      all(this.#opening(getter.comment, 'h4'), this.#signature(getter));
     this.reflectionTemplate = ({ model }) => {
-      if (model.isProject()) return this.#overview();
-      if (model.kindOf(ReflectionKind.SomeModule)) return moduleReflection(model);
+      if (model.isProject()) return prose(table(this, pagesByUse(model), 'Name', ['Meaning', 'Entry point']));
+      if (model.kindOf(ReflectionKind.SomeModule)) return this.#entryPoint(model);
       if (model.kindOf(ReflectionKind.Function)) return this.#callable(model, 'h2');
-      if (!model.type) return this.#withMembers(model);
-      const opening = this.#opening(model.comment, 'h2', () => this.#options(model, 'h2'));
-      return all(opening, this.#section('h2', 'Type', typeOnly(model)));
+      return model.type ? this.#withType(model) : this.#withMembers(model);
     };
   }
 
+  /** TypeDoc makes the title after the content, so the headings are known. */
   #title() {
-    const { model } = this;
-    const title = model.isProject() ? 'Reference' : model.name;
-    return h('div', { class: 'tsd-page-title' }, h('h1', null, title), h('p', { class: 'place' }, this.#place()));
+    const { model, page } = this;
+    const parts = page.pageSections[0].headings.map(({ link, text }) => h('a', { href: link }, text));
+    return h(
+      'div',
+      { class: 'tsd-page-title' },
+      h('h1', null, model.isProject() ? 'Reference' : model.name),
+      h('p', { class: 'place' }, h('span', null, this.#place()), parts.length > 2 && parts),
+    );
   }
 
   #place() {
@@ -69,9 +77,10 @@ export class ReferenceContext extends DefaultThemeRenderContext {
     return [ReflectionKind.singularString(model.kind), isHelper ? ', not exported, used by ' : ' in ', link];
   }
 
-  #overview() {
-    const pages = table(this, pagesByUse(this.model), 'Name', ['Meaning', 'Entry point']);
-    return h('div', { class: 'tsd-typography' }, pages);
+  #entryPoint(module) {
+    const page = (each) => (each.isReference() ? each.getTargetReflectionDeep() : each);
+    const sections = module.groups.map(({ title, children }) => ({ title, children: children.map(page) }));
+    return all(this.commentSummary(module), prose(table(this, sections, 'Name', ['Meaning'])));
   }
 
   /** A heading and what follows it, or nothing if nothing follows. Those of a page are listed beside it. */
@@ -96,20 +105,27 @@ export class ReferenceContext extends DefaultThemeRenderContext {
 
   #callable(callable, level) {
     const { signatures } = callable;
-    const body = (signature, at) =>
-      all(
-        this.#signatureBox(signature),
-        h(
-          'div',
-          { class: 'tsd-description' },
-          at > 0 && this.commentSummary(signature),
-          this.memberSignatureBody(withoutOpening(signature), { hideSources: true }),
-          this.#typeParameters(signature),
-        ),
-      );
+    const body = (signature, at) => all(at > 0 && this.commentSummary(signature), this.#signature(signature));
     return all(
       this.#opening(signatures[0].comment ?? callable.comment, level, () => this.#options(callable, level)),
       this.#section(level, 'Signature', signatures.map(body)),
+    );
+  }
+
+  /** In words first, and then in types, most of which serve the compiler. */
+  #signature(signature) {
+    const described = signature.parameters?.filter(({ comment }) => comment) ?? [];
+    const terms = [
+      ...described.map(({ name, comment }) => [h('code', null, name), comment.summary]),
+      ...(signature.comment?.blockTags ?? [])
+        .filter(({ tag }) => tag in TERMS)
+        .map(({ tag, content }) => [TERMS[tag], content]),
+    ];
+    const entry = ([term, parts]) => [h('dt', null, term), h('dd', null, this.displayParts(parts))];
+    return all(
+      terms.length > 0 && h('dl', { class: 'terms' }, terms.map(entry)),
+      h('div', { class: 'tsd-signature', id: this.getAnchor(signature) }, this.memberSignatureTitle(signature)),
+      this.#typeParameters(signature),
     );
   }
 
@@ -122,11 +138,24 @@ export class ReferenceContext extends DefaultThemeRenderContext {
     const content = earlier
       ? h('p', null, 'Those of ', h('a', { href: this.urlTo(earlier) }, h('code', null, earlier.name)), '.')
       : optionTable(this, optionSections(options));
-    return this.#section(level, 'Options', h('div', { class: 'tsd-typography' }, content));
+    return this.#section(level, 'Options', prose(content));
+  }
+
+  /** A type alias or a variable. An interface with the name of a variable describes what that makes. */
+  #withType(model) {
+    const made = model.parent.children.find(
+      (each) => each.name === model.name && each.kindOf(ReflectionKind.Interface),
+    );
+    return all(
+      this.#opening(model.comment, 'h2', () => this.#options(model, 'h2')),
+      this.#section('h2', 'Methods', made && all(this.commentSummary(made), prose(memberTable(this, made)))),
+      this.#section('h2', 'Type', this.memberDeclaration(withoutOpening(model))),
+      this.#typeParameters(model),
+    );
   }
 
   #withMembers(model) {
-    const members = () => model.groups?.length > 0 && h('div', { class: 'tsd-typography' }, memberTable(this, model));
+    const members = () => model.groups?.length > 0 && prose(memberTable(this, model));
     const opening = this.#opening(model.comment, 'h2', () => this.#section('h2', 'At a glance', members()));
     return all(
       opening,
@@ -136,10 +165,6 @@ export class ReferenceContext extends DefaultThemeRenderContext {
       this.#typeParameters(model),
       this.hierarchy(model.typeHierarchy),
     );
-  }
-
-  #signatureBox(signature) {
-    return h('div', { class: 'tsd-signature', id: this.getAnchor(signature) }, this.memberSignatureTitle(signature));
   }
 
   #typeParameters({ typeParameters }) {

@@ -116,7 +116,7 @@ function createPool<W>(spawnWorker: () => PromiseLike<W>, given?: number | PoolO
 }
 
 /**
- * Makes a pool with the interface of threads.js, with or without `new`. For its methods, see {@link Pool:interface | the interface}.
+ * Makes a pool with the interface of threads.js, with or without `new`.
  *
  * @example
  * {@includeCode ../../../docs/snippets/moving-over/threads/one-import/main.js}

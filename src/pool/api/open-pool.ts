@@ -48,7 +48,9 @@ type Openable<S, A> = [A] extends [true]
  * @throws OptionError: an option is unknown or invalid. No worker was started. While no worker can be started, the
  * calls reject with `SpawnError`.
  * @example
+ * The file `words.worker.ts`:
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
+ * The main file:
  * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
  */
 export function openPool<T, R, S = unknown, A extends boolean | undefined = boolean>(

@@ -50,7 +50,9 @@ type CrewOptions<T, A, K> = { readonly spread?: A } & ('quorum$' extends K
  * @throws OptionError: an option is unknown or invalid. Thrown when `solveWith` is called with an open pool, and when the
  * operator is applied, by `pipe`, with a worker.
  * @example
+ * The file `words.worker.ts`:
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
+ * The main file:
  * {@includeCode ../../../docs/snippets/guides/first-pipeline.ts}
  * {@includeCode ../../../docs/snippets/guides/first-pipeline.out}
  */

@@ -64,7 +64,9 @@ import { WorkerPool } from './worker-pool-observable.js';
  * - the reason of the signal, or what `processResult` threw.
  * @throws OptionError: an option is missing, unknown or invalid. Nothing was started.
  * @example
+ * The file `words.worker.ts`:
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
+ * The main file:
  * {@includeCode ../../../docs/snippets/guides/first-mission.ts}
  */
 export function workerPool<
