@@ -85,9 +85,9 @@ export const OPTION_TOPICS = {
 
 /** The sections of the page of a pool. */
 export const POOL_TOPICS = {
-  'Run tasks': ['run', 'call', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
+  'Run tasks': ['run', 'queue', 'call', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
   Control: ['pause', 'resume', 'resize', 'setRate', 'broadcast'],
-  Watch: ['status$', 'quorum$', 'logs$', 'size', 'queued', 'utilization', 'profile'],
-  Wait: ['ready', 'room', 'idle', '[asyncIterator]'],
+  Watch: ['status$', 'quorum$', 'logs$', 'events', 'size', 'queued', 'utilization', 'profile'],
+  Wait: ['ready', 'room', 'idle', 'completed', 'settled', '[asyncIterator]'],
   End: ['drain', 'close', 'terminate', '[asyncDispose]'],
 };

@@ -1,5 +1,5 @@
 // The pages of the reference. Each opens with what it does, a marble diagram, an example and the options. Signatures come after.
-import { Comment, DefaultThemeRenderContext, JSX, ReflectionKind } from 'typedoc';
+import { Comment, DefaultThemeRenderContext, JSX, PageKind, ReflectionKind } from 'typedoc';
 import { isExported } from './exported-names.mjs';
 import { memberTable, optionsOf, optionTable, table } from './member-table.mjs';
 import { optionSections, pagesByUse } from './reference-groups.mjs';
@@ -38,7 +38,7 @@ export class ReferenceContext extends DefaultThemeRenderContext {
   constructor(...given) {
     super(...given);
     const { header } = this;
-    this.header = (page) => (page.model.isDeclaration() || page.url === 'modules.html' ? this.#title() : header(page));
+    this.header = (page) => (page.pageKind === PageKind.Reflection ? all() : header(page));
     // Without the link to the project, which is the overview in the menu.
     this.navigation = () =>
       h('nav', { class: 'tsd-navigation' }, h('ul', { class: 'tsd-small-nested-navigation', id: 'tsd-nav-container' }));
@@ -48,14 +48,19 @@ export class ReferenceContext extends DefaultThemeRenderContext {
     this.memberGetterSetter = ({ getSignature: getter }) =>
       all(this.#opening(getter.comment, 'h4'), this.#signature(getter));
     this.reflectionTemplate = ({ model }) => {
-      if (model.isProject()) return prose(table(this, pagesByUse(model), 'Name', ['Meaning', 'Entry point']));
-      if (model.kindOf(ReflectionKind.SomeModule)) return this.#entryPoint(model);
-      if (model.kindOf(ReflectionKind.Function)) return this.#callable(model, 'h2');
-      return model.type ? this.#withType(model) : this.#withMembers(model);
+      // First, because the title links to its headings.
+      const content = this.#content(model);
+      return all(this.#title(), content);
     };
   }
 
-  /** TypeDoc makes the title after the content, so the headings are known. */
+  #content(model) {
+    if (model.isProject()) return prose(table(this, pagesByUse(model), 'Name', ['Meaning', 'Entry point']));
+    if (model.kindOf(ReflectionKind.SomeModule)) return this.#entryPoint(model);
+    if (model.kindOf(ReflectionKind.Function)) return this.#callable(model, 'h2');
+    return model.type ? this.#withType(model) : this.#withMembers(model);
+  }
+
   #title() {
     const { model, page } = this;
     const parts = page.pageSections[0].headings.map(({ link, text }) => h('a', { href: link }, text));

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { drainOnSignals, fromThread, openPool, solveWith, workerPool } from 'rearguard';
 import { natsPool, serveWorkers } from 'rearguard/nats';
 import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
+import { Pool, spawn, type Worker } from 'rearguard/threads';
 import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
 import { concat, delay, type Observable, throwError } from 'rxjs';
 import { onTestFinished } from 'vitest';
@@ -58,6 +59,14 @@ function withCrash(film: Film, title: string, only: number | undefined): Promise
   return film.develop(title, 40);
 }
 
+/** Stands for a thread, which would not run in virtual time. It only says that it has started. */
+function workerOfThreadsJs(): Worker {
+  const worker = Object.assign(new EventTarget(), { postMessage: () => undefined, terminate: () => undefined });
+  const data = { type: 'init', exposed: { type: 'function' } };
+  setTimeout(() => worker.dispatchEvent(new MessageEvent('message', { data })));
+  return worker as unknown as Worker;
+}
+
 export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> = {
   'solve-with': (film) => {
     const source$ = film.show('source$', letters('abcd', 2));
@@ -82,6 +91,25 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
       return pool.close().then(() => result('|'));
     });
     return film.develop('The workers stay until close()', 20);
+  },
+
+  'threads-pool': (film) => {
+    const queued = film.marbles('queue()');
+    const rows = [solverIn(film, 'worker 1', 6), solverIn(film, 'worker 2', 3)];
+    const solvers = new Map<unknown, (typeof rows)[number] | undefined>();
+    const pool = Pool(async () => {
+      const thread = await spawn(workerOfThreadsJs());
+      solvers.set(thread, rows[solvers.size]);
+      return thread;
+    }, 2);
+    const result = film.marbles('results');
+    for (const [frame, task] of [...'abcd'].entries()) {
+      at(1 + frame, () => {
+        queued(task);
+        return pool.queue((thread) => solvers.get(thread)?.(task).then(result));
+      });
+    }
+    return film.develop('Each function keeps one worker', 20);
   },
 
   hooks: (film) => withHooks(film, 'The life of a worker', () => undefined),
