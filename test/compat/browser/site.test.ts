@@ -201,6 +201,7 @@ describe('the reference', () => {
     const pages = await outlines([
       ...pagesIn('functions', 'classes'),
       'variables/rearguard_plugin.bundleWorkers.html',
+      'variables/rearguard_threads.Pool.html',
       ...pools,
     ]);
     expect(pages.length).toBeGreaterThan(45);
