@@ -118,6 +118,15 @@ function createPool<W>(spawnWorker: () => PromiseLike<W>, given?: number | PoolO
 /**
  * Makes a pool with the interface of threads.js, with or without `new`.
  *
+ * ```marbles
+ * Each function keeps one worker
+ *
+ * queue()   -abcd---------
+ * worker 1  -a=====d=====-
+ * worker 2  --b==c==------
+ * results   -----B-AC----D
+ * ```
+ *
  * @example
  * {@includeCode ../../../docs/snippets/moving-over/threads/one-import/main.js}
  */
