@@ -11,6 +11,7 @@ import type { FeedRequest, PoolCore } from '../pool-types.js';
 import { type Destination, streamFrom, streamOf, writtenStream } from './feed-request.js';
 import { PausableObservable } from './pausable-observable.js';
 import { type BeginIteration, ResultIterator } from './result-iterator.js';
+import type { StreamJournal } from './stream-journal.js';
 import { createTransformStream } from './transform-stream.js';
 
 /** Creates streams of results on a pool. All options are checked before a method returns. */
@@ -35,7 +36,7 @@ export interface Streams {
     core: PoolCore,
     scheduler: Scheduler<T>,
     options: SolveOptions<T, R, P, unknown> | undefined,
-  ): ResultIterator<P>;
+  ): AsyncIterableIterator<P>;
   transform<T, R, P>(
     core: PoolCore,
     options: SolveOptions<T, R, P, unknown> | undefined,
@@ -54,13 +55,23 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
       stream(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options as never), options))),
     inOrder: (core, scheduler, options) =>
       stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) })),
-    iteration: (core, scheduler, options) => new ResultIterator(begin(core, of(scheduler, checked(options)))),
+    iteration(core, scheduler, options) {
+      const checkedOptions = checked(options);
+      const results = new ResultIterator<never>(begin(core, of(scheduler, checkedOptions)));
+      return (journalOf(checkedOptions)?.withPipes(results) as typeof results | undefined) ?? results;
+    },
     transform<T, R, P>(core: PoolCore, options: SolveOptions<T, R, P, unknown> | undefined) {
       const checkedOptions = checked(options);
-      return createTransformStream(writtenStream<T>, ({ open }) => begin(core, streamFrom(open, checkedOptions, pool)));
+      return createTransformStream(
+        writtenStream<T>,
+        ({ open }) => begin(core, streamFrom(open, checkedOptions, pool)),
+        journalOf(checkedOptions),
+      );
     },
   };
 }
+
+const journalOf = ({ journal }: { readonly journal?: unknown }) => journal as StreamJournal | undefined;
 
 type Request = (to: Destination) => FeedRequest;
 
