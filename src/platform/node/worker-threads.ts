@@ -9,6 +9,7 @@ import {
 } from 'node:worker_threads';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
+import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import type { LocalPort, RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { noticeOf } from '../thread-notices.js';
@@ -17,6 +18,8 @@ import { profileWorker } from './inspector/cpu-profile.js';
 import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
+import { isOwnFile, loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
+import { FILE } from './loader/loader-mark.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { postToWorker } from './post-to-worker.js';
 import { warnOnce } from './process-warnings.js';
@@ -31,7 +34,9 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
   try {
     worker = startMarked(() => {
       if (source.kind === 'factory') return checkedWorker(source.create());
-      const url = compiledFile(source.url);
+      const file = compiledFile(source.url);
+      const url = loaderFor(file, options) ?? file;
+      if (url !== file) setEnvironmentData(FILE, file.href);
       return limit ? startLimited(url, options, limit.heapMb) : newThread(url, options);
     });
   } catch (error) {
@@ -45,7 +50,10 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
   worker.on('message', (data) => {
     const notice = noticeOf(data);
     if (notice?.type === 'died') reported = { error: decodeError(notice.error), isFatal: notice.isFatal ?? false };
-    else events.message(data);
+    else if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file);
+    // A file of our own may import a worker of threads.js, whose call comes first.
+    else if (!(isExposeMessage(data) && source.kind === 'url' && isOwnFile(compiledFile(source.url))))
+      events.message(data);
   });
   worker.on('messageerror', (error) => events.error(error));
   worker.on('error', (error: NodeJS.ErrnoException | undefined) => {
@@ -129,6 +137,7 @@ function startMarked(start: () => Worker): Worker {
   } finally {
     // `undefined` removes the entry.
     setEnvironmentData(MARK, own);
+    setEnvironmentData(FILE, undefined as never);
     sign(mark, threadId);
   }
 }

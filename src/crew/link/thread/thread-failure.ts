@@ -73,14 +73,19 @@ export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
   let hint = '';
   if (name === 'SyntaxError') hint = ', or a file that it imports: `node --check` shows the line';
   if (/^Unknown file extension "\.[cm]?ts"/.test(String(message))) hint = ': compile it, or use Node 22.18 or later';
+  if (message === 'expose() called in the master thread.')
+    hint =
+      ": in a process, it needs the packages threads and rearguard installed, not bundled. Leave out isolation: 'process'";
   return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
 }
+
+const PLAIN = ' A plain module must export a function, and needs a URL in Node, with the package rearguard installed';
 
 /** Returns the failure of a thread that ended by itself before its file called `exposeSolver` or `exposeScheduler`. */
 export const exitedBeforeReady = (exit: Exit, of: ThreadFile): Failure => ({
   what:
     exit.exitCode === 0
-      ? `ended before it was ready (exit code 0): ${callQuestion(of)}`
+      ? `ended before it was ready (exit code 0): ${callQuestion(of)}${of.call === 'exposeSolver' ? PLAIN : ''}`
       : `${reasonOf(undefined, exit)} while it loaded ${fileName(of)}`,
   cause: undefined,
 });
