@@ -8,6 +8,12 @@ import { addSerializer } from '../../base/interop/threads-js-serializers.js';
  *
  * @param serializer - `serialize` gets each argument, `deserialize` each result and each thrown value that is no `Error`.
  * Values inside of these are not passed to it. The worker registers its half with `threads/worker`.
+ * @example
+ * The file `serializer.worker.js`:
+ * {@includeCode ../../../docs/snippets/guides/serializer.worker.js}
+ * The main file:
+ * {@includeCode ../../../docs/snippets/guides/serializer.ts}
+ * {@includeCode ../../../docs/snippets/guides/serializer.out}
  */
 export function registerSerializer(serializer: SerializerImplementation): void {
   register(serializer);

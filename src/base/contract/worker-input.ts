@@ -6,7 +6,8 @@ import type { SchedulerModule, ThreadInput } from './thread-scheduler.js';
 // The parts of `WorkerInput` have no names: the declarations of a user's code must be able to spell each of them out.
 /**
  * What solves the tasks. One of:
- * - the URL of a worker file: `new URL('./solve.worker.js', import.meta.url)`;
+ * - the URL of a worker file: `new URL('./solve.worker.js', import.meta.url)`. The file calls `exposeSolver` or its kin, calls
+ *   `expose` of threads.js, or is a plain module (in Node);
  * - a function without parameters that makes a worker, in the form that bundlers understand: `() => new Worker(new
  *   URL('./solve.worker.js', import.meta.url), { type: 'module' })`;
  * - for tests, a solver that runs on the current thread: what `exposeSolver`, `exposeSolvers` or `inlineWorker` returned,

@@ -1,0 +1,11 @@
+import { openPool } from 'rearguard';
+import { registerSerializer } from 'rearguard/threads';
+
+registerSerializer({
+  serialize: (value, next) => next(value),
+  deserialize: (message, next) => (Object(message).href ? new URL(Object(message).href) : next(message)),
+});
+
+const pool = openPool(new URL('./serializer.worker.js', import.meta.url), { size: 1 });
+console.log((await pool.run('/about')) instanceof URL);
+await pool.close();
