@@ -658,8 +658,8 @@ export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerInput<U, R>>
    */
   readonly scheduler: Scheduler<T>;
   /**
-   * The URL of a worker file: one that calls `exposeSolver`, or, as it is, one that calls `expose` of threads.js or a plain
-   * module. Plain modules need Node. For factories, and for solvers without a thread, see `WorkerInput`.
+   * The URL of a worker file; those that call `expose` of threads.js run as they are, and in Node so do plain modules.
+   * Others call `exposeSolver`. For factories, and for solvers without a thread, see `WorkerInput`.
    */
   readonly worker: W;
 }
