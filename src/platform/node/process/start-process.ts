@@ -21,6 +21,7 @@ import { SpinWait } from '../../spin-wait.js';
 import { noticeOf } from '../../thread-notices.js';
 import { afterMessages } from '../after-messages.js';
 import { compiledFile } from '../compiled-file.js';
+import { type DebugPort, takeDebugPort } from '../inspector/debugging.js';
 import { loaderFor, warnOfUnknownKind } from '../loader/choose-loader.js';
 import { isOwnEntry, refuseEndlessNesting } from '../start/endless-nesting.js';
 import { type Surroundings, surroundingsOf } from '../start/surroundings.js';
@@ -43,6 +44,7 @@ class WorkerProcess implements WorkerCarrier {
   readonly leaseFile: LinkLeaseFile;
   /** Carries large messages. Undefined if the machine has no files in memory. */
   private messageFile: MessageFile | undefined;
+  private debugPort: DebugPort | undefined;
   /** Undefined unless it has started. */
   private child: ChildProcess | undefined;
   private frame: (message: unknown) => void = () => undefined;
@@ -85,9 +87,10 @@ class WorkerProcess implements WorkerCarrier {
     const leases = this.leaseFile.open();
     const messages = openMessageFile();
     this.messageFile = messages === undefined ? undefined : new MessageFile(messages, 'pool');
+    this.debugPort = takeDebugPort(surroundings);
     let child: ChildProcess;
     try {
-      child = start(file, options, surroundings, [leases, messages ?? 'ignore']);
+      child = start(file, options, surroundings, [leases, messages ?? 'ignore'], this.debugPort);
     } catch (error) {
       this.closeFiles();
       throw error;
@@ -115,6 +118,7 @@ class WorkerProcess implements WorkerCarrier {
   private closeFiles(): void {
     this.leaseFile.close();
     this.messageFile?.close();
+    this.debugPort?.release();
   }
 
   private post(message: unknown): void {
@@ -190,15 +194,16 @@ function start(
   options: ThreadOptions,
   { flags, env, cwd }: Surroundings,
   files: (number | 'ignore')[],
+  debugPort: DebugPort | undefined,
 ): ChildProcess {
   const output = options.logs ? 'pipe' : 'inherit';
   // A worker of the same file is no program.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
   const loader = loaderFor(file, options);
   const args = [
-    ...flags.flat(),
+    ...[...flags, ...(debugPort?.flags ?? [])].flat(),
     ...limitFlags(options.resourceLimits),
-    ...preloadFlags(isProgram),
+    ...preloadFlags(isProgram, debugPort?.waits),
     ...(loader ? [fileURLToPath(loader), file.href] : [fileURLToPath(file)]),
   ];
   // The program of Electron is Node only with this variable.
