@@ -2,7 +2,8 @@
 
 // The groups that most readers need are open in the menu until somebody closes them.
 try {
-  for (const group of ['Guides', 'How-to', 'Add-ons']) localStorage[`tsd-accordion-${group}`] ??= 'true';
+  for (const group of ['Reference', 'Reference$Run tasks', 'Guides', 'How-to', 'Add-ons'])
+    localStorage[`tsd-accordion-${group}`] ??= 'true';
 } catch {
   // Without storage the menu begins closed.
 }
@@ -60,7 +61,7 @@ document.addEventListener('DOMContentLoaded', () => {
     const byKeyboard = detail === 0;
     if (!byKeyboard) return;
     for (const type of released) trigger.dispatchEvent(new Event(type, { cancelable: true }));
-    document.querySelector('.site-menu a').focus();
+    document.querySelector('.site-menu summary').focus();
   });
   document.addEventListener('keydown', ({ key }) => {
     if (key !== 'Escape' || !document.documentElement.classList.contains('has-menu')) return;
