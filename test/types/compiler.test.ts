@@ -146,7 +146,9 @@ test('rearguard exports at most 45 names, values and types together', () => {
 test.each(ENTRIES)('each function and method of %s has one signature', (entry) => {
   const functions = exportsOf(entry)
     .flatMap((symbol) => [symbol, ...(symbol.members?.values() ?? [])])
-    .filter(({ flags }) => flags & (ts.SymbolFlags.Function | ts.SymbolFlags.Method));
+    .filter(({ flags }) => flags & (ts.SymbolFlags.Function | ts.SymbolFlags.Method))
+    // `rearguard/threads` passes on functions of threads.js.
+    .filter(({ declarations }) => !declarations?.[0]?.getSourceFile().fileName.includes('node_modules/threads/'));
   expect(functions).not.toEqual([]);
   expect(functions.filter(({ declarations }) => declarations?.length !== 1).map(({ name }) => name)).toEqual([]);
 });
