@@ -129,6 +129,8 @@ function handOut(
   if (suspect && worker.unanswered > 0) return 'stop';
   // What is moved cannot be taken back, and is lost with its worker, so it must not wait there.
   if (head.moved && worker.unanswered >= state.concurrency) return 'stop';
+  // A worker that does not give up a task is ended by force.
+  if (head.moved && worker.abandoned.size > 0) return 'next';
   const admitted = state.control ? allowance(state, worker, feed, head) : allowed;
   if (admitted === 0) return 'stop';
   if (feed.queue.choosesWorker) return assignChosen(state, feed, worker, head, room, commands);
