@@ -107,6 +107,30 @@ it.each([
   expect(await open(file(name, text)).run(4)).toBe(5);
 });
 
+it.each([
+  ['at once', 'a.mjs', "import { serve } from './serve.mjs'; export default serve((n) => n);"],
+  ['late', 'a.mjs', "import { serve } from './serve.mjs'; export default () => 0; setTimeout(serve, 300, (n) => n);"],
+  [
+    'as the main module',
+    'a.cjs',
+    "module.exports = (n) => n; if (require.main === module) import('./serve.mjs').then(({ serve }) => serve((n) => n));",
+  ],
+])('prefers to the default function a solver that a helper exposes %s', async (_, name, text) => {
+  const worker = file(name, text);
+  const serve = 'export const serve = (solve) => (exposeSolver((n) => solve(n) + 1), solve);';
+  writeFileSync(new URL('serve.mjs', worker), `import { exposeSolver } from '${RUNTIME}';\n${serve}`);
+  expect(await open(worker).run(4)).toBe(5);
+});
+
+it('moves nothing to a worker that is about to be ended', async () => {
+  const pool = open(plain, { concurrency: 2 });
+  const [spins, controller, bytes] = [gate(), new AbortController(), new Uint8Array(2 ** 18)];
+  pool.run(spins.cells, { solver: 'spin', signal: controller.signal }).catch(() => undefined);
+  await spins.arrived(1);
+  controller.abort();
+  expect(await pool.run(bytes, { solver: 'fill', transfer: [bytes.buffer] })).toHaveLength(2 ** 18);
+});
+
 it('keeps the listeners of a file from the end that never comes', async () => {
   const text = 'let ends = 0; process.on("beforeExit", () => ends++); export const count = () => ends;';
   expect(await open(new URL(`data:text/javascript,${text}`)).run(0, { solver: 'count' })).toBe(0);

@@ -38,15 +38,17 @@ export const mayBePoolThread = (): boolean =>
  */
 export function whenStartedByPool(work: () => void, isOwn: boolean): void {
   const loader = currentLoader();
-  if (loader) return loader.offer(work);
+  if (loader) return loader.offer(work, isOwn);
   const [, entry] = process.argv;
   if (isOwn || !entry || !isAbsolute(entry)) return work();
   // This import only waits for the file, which is already loading. If it fails, the thread fails as well.
   import(/* webpackIgnore: true */ /* @vite-ignore */ pathToFileURL(entry).href).then(work, work);
 }
 
-/** Whether this is the file that the thread was started with. */
+/** Whether this is the file that the thread was started with. A loader looks at the whole stack. */
 export function isEntry(file: string): boolean {
+  const loader = currentLoader();
+  if (loader) return loader.isOwnCall();
   const [, entry] = process.argv;
   if (!entry || !file) return false;
   try {

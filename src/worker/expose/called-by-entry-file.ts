@@ -16,7 +16,7 @@ export function isCalledByEntry(call: unknown): boolean {
   const trace: { stack?: unknown } = {};
   try {
     // The text of a stack may have been source-mapped, and then it names other files.
-    stackTraces.prepareStackTrace = (_, [site]) => site?.getFileName();
+    stackTraces.prepareStackTrace = (_, [site]) => site?.getFileName() ?? '';
     stackTraces.captureStackTrace?.(trace, call);
     return typeof trace.stack === 'string' && isEntry(trace.stack);
   } catch {

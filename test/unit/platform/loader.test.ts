@@ -1,10 +1,22 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { compileFunction } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import type { TaskContext } from '../../../src/base/contract/solver.js';
 import { type Foreign, foreignSolver } from '../../../src/base/interop/foreign-solver.js';
-import { callsExpose, callsExposeSolver, mustBeMain, textOf } from '../../../src/platform/node/loader/file-text.js';
+import {
+  callsExpose,
+  callsExposeSolver,
+  importsHelper,
+  mustBeMain,
+  textOf,
+} from '../../../src/platform/node/loader/file-text.js';
 import { findKind, type KindSearch } from '../../../src/platform/node/loader/find-kind.js';
+import { isOwnCall } from '../../../src/platform/node/loader/own-call.js';
 import { plainModule } from '../../../src/platform/node/loader/plain-module.js';
 import { transfer, unwrapTransfer } from '../../../src/worker/transfer.js';
+import { temporaryFolder } from '../../support/programs.js';
 
 const double = (n: number): number => n * 2;
 const functionsOf = (module: unknown) => plainModule(module, transfer);
@@ -52,6 +64,14 @@ describe('the exports of a module', () => {
     expect([setup.mock.calls, teardown.mock.calls, offer]).toEqual([[['data']], [[]], ['setup', 'teardown', '']]);
   });
 
+  it('are no hooks if they lack their argument', async () => {
+    const [setup, teardown] = [vi.fn((_config) => undefined), vi.fn()];
+    const { hooks } = foreignSolver((await functionsOf({ setup, teardown })) as Foreign);
+    hooks.setup?.(undefined);
+    hooks.teardown?.();
+    expect([setup.mock.calls, teardown.mock.calls]).toEqual([[], []]);
+  });
+
   it('get several arguments with spread', async () => {
     expect(await call({ default: Math.max }, [1, 3, 2], undefined, true)).toBe(3);
     await expect(call({ default: Math.max }, 'ab', undefined, true)).rejects.toThrow('an array of arguments: got "ab"');
@@ -72,6 +92,8 @@ describe('the text of a file', () => {
     ["import { exposeSolver as run } from 'rearguard/worker'", true],
     ['const a={connect:"exposeSolver",schedule:"exposeScheduler"}', true],
     ["glob('./*'); exposeSolver(solve); /* */", true],
+    ['help(`\n  exposeSolver(solve)\n`)', false],
+    ["log('don\\'t exposeSolver(solve)')", false],
     ['// needs no exposeSolver(…)', false],
     ['/* exposeSolver(solve)\n */ log("exposeSolver(solve)")', false],
     ["import { exposeSolver, transfer } from 'rearguard/worker'", false],
@@ -87,13 +109,29 @@ describe('the text of a file', () => {
   it('must be main if it asks for that and is no plain module', () => {
     const guard = 'if (require.main === module) start();';
     const texts = [guard, `${guard} exports.a = a; require('threads').expose(a)`, `${guard} exports.a = a`, 'start()'];
-    expect(texts.map(mustBeMain)).toEqual([true, true, false, false]);
+    expect(texts.map((text) => mustBeMain(text, callsExpose(text)))).toEqual([true, true, false, false]);
+  });
+
+  it.each([
+    ['export const serve = (solve) => exposeSolver(solve);', true],
+    ['export default exposeSolver(solve);', false],
+    ['export const serve = 1;', false],
+  ])('imports a helper if that has %s: %s', (text, isHelper) => {
+    const folder = temporaryFolder();
+    writeFileSync(join(folder, 'serve.ts'), text);
+    expect(importsHelper(pathToFileURL(join(folder, 'a.ts')), "import { serve } from './serve.js'")).toBe(isHelper);
   });
 
   it('may be in a data URL', () => {
     const urls = ['data:text/javascript,a%20b,c', `data:text/javascript;base64,${btoa('a b,c')}`];
     expect(urls.map((url) => textOf(new URL(url)))).toEqual(['a b,c', 'a b,c']);
   });
+});
+
+it('takes a call for that of a file, unless the top level of another makes it', () => {
+  const file = new URL(import.meta.url);
+  const from = (filename: string) => compileFunction('return call()', ['call'], { filename })(() => isOwnCall(file));
+  expect([from(fileURLToPath(file)), from(process.execPath), isOwnCall(file)]).toEqual([true, false, true]);
 });
 
 describe('the kind of a file', () => {
@@ -103,7 +141,7 @@ describe('the kind of a file', () => {
   /** Loads a module that has something pending. `waits` resolves when the search has no answer at once. */
   function search(module: object, { offers = false, isAnnounced = false } = {}) {
     const file = {
-      offer: (_: () => void) => {},
+      offer: (_: () => void, _isOwn: boolean) => {},
       found: (_: Foreign) => {},
       idle: () => {},
       warn: vi.fn(),
@@ -118,7 +156,7 @@ describe('the kind of a file', () => {
       watchers: [(found) => Object.assign(file, { found })],
       async load(offer) {
         file.offer = offer;
-        if (offers) offer(begin);
+        if (offers) offer(begin, false);
         return module;
       },
       functionsOf,
@@ -131,14 +169,17 @@ describe('the kind of a file', () => {
 
   it('is that of an imported worker file, unless it has a default function', async () => {
     expect(await search({ double }, { offers: true }).kind).toBe(begin);
-    expect(await search({ default: double }, { offers: true }).kind).toHaveProperty('main', expect.any(Function));
+    const { file, waits, kind } = search({ default: double }, { offers: true });
+    await waits;
+    file.idle();
+    expect(await kind).toHaveProperty('main', expect.any(Function));
   });
 
-  it('is plain with named exports, unless a late call comes first', async () => {
-    const [plain, late] = [search({ double }), search({ double })];
+  it('is plain with exports, unless a late call comes first', async () => {
+    const [plain, late] = [search({ double }), search({ default: double })];
     await Promise.all([plain.waits, late.waits]);
     plain.file.idle();
-    late.file.offer(begin);
+    late.file.offer(begin, true);
     expect([await plain.kind, await late.kind]).toEqual([expect.objectContaining({ named: expect.any(Map) }), begin]);
   });
 
@@ -153,7 +194,7 @@ describe('the kind of a file', () => {
     const { file, waits } = search({});
     const check = await waits;
     check();
-    file.offer(begin);
+    file.offer(begin, true);
     check();
     expect(file.warn).toHaveBeenCalledOnce();
   });

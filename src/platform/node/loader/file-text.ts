@@ -1,6 +1,7 @@
 // What the text of a file says about its kind. These are hints: the loader finds out the rest by running the file.
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
+import { attempt } from '../start/flag-paths.js';
 
 /** Returns the text of a `file:` or `data:` URL. Throws if it cannot be read. */
 export function textOf(url: URL): string {
@@ -11,7 +12,7 @@ export function textOf(url: URL): string {
   return href.endsWith(';base64', comma) ? Buffer.from(body, 'base64').toString('latin1') : body;
 }
 
-const COMMENTS_AND_STRINGS = /\/\/.*|\/\*[\s\S]*?\*\/|'[^'\n]*'|"[^"\n]*"|`[^`\n]*`/g;
+const COMMENTS_AND_STRINGS = /\/\/.*|\/\*[\s\S]*?\*\/|(['"])(?:\\.|(?!\1)[^\\\n])*\1|`(?:\\.|[^\\`])*`/g;
 
 const hasCode = (text: string, code: RegExp): boolean =>
   code.test(text) && code.test(text.replace(COMMENTS_AND_STRINGS, ''));
@@ -24,11 +25,25 @@ const OWN_BUNDLE = /connect: ?["'`]exposeSolver["'`]/;
 /** Whether the file itself calls `exposeSolver` or the like. */
 export const callsExposeSolver = (text: string): boolean => OWN_BUNDLE.test(text) || hasCode(text, OWN_CALL);
 
+/** A call that is made as soon as its file loads. */
+const TOP_LEVEL_CALL = /^(\w[\w .=]*)?(\(0, \w+\.)?expose(Solvers?|BatchSolver|Scheduler)\)?[(<]/m;
+const RELATIVE_IMPORTS = /(?<=\b(?:from|import|require)[ (]*["'])\.\.?\/[^"'\n]+/g;
+
+/** Whether it imports a file next to it that has a function which calls `exposeSolver` or the like. */
+export function importsHelper(url: URL, text: string): boolean {
+  const isHelper = (name: string): boolean => {
+    const helper = textOf(new URL(name, url));
+    return hasCode(helper, OWN_CALL) && !TOP_LEVEL_CALL.test(helper);
+  };
+  const namesOf = (name: string) => [name, `${name}.js`, `${name}.ts`, name.replace(/js$/, 'ts')];
+  const names = new Set(text.match(RELATIVE_IMPORTS)?.flatMap(namesOf));
+  return [...names].some((name) => attempt(() => isHelper(name)));
+}
+
 /** Whether it uses `expose` of threads.js. */
 export const callsExpose = (text: string): boolean =>
   /["']threads(\/[\w./]+)?["']/.test(text) && hasCode(text, /\bexpose\b/);
 
 /** Whether it must be the main module to do anything. A plain module must not be: it would take itself for a command. */
-export const mustBeMain = (text: string): boolean =>
-  hasCode(text, /\b(require\.main|import\.meta\.main|argv\[1\])/) &&
-  (callsExpose(text) || !hasCode(text, /\bexports?\b/));
+export const mustBeMain = (text: string, isAnnounced: boolean): boolean =>
+  hasCode(text, /\b(require\.main|import\.meta\.main|argv\[1\])/) && (isAnnounced || !hasCode(text, /\bexports?\b/));

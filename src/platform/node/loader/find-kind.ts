@@ -1,7 +1,7 @@
 import type { Foreign } from '../../../base/interop/foreign-solver.js';
-import { hasDefaultFunction } from './plain-module.js';
+import type { Loader } from './loader-mark.js';
 
-/** Named exports may be the helpers of a file whose call of `exposeSolver` is under way. It gets so many ms. */
+/** Exports may be the helpers of a file whose call of `exposeSolver` is under way. It gets so many ms. */
 const PATIENCE_MS = 250;
 /** Time after which a file that has loaded and offers nothing gets a warning, in ms. */
 const WARNING_MS = 900;
@@ -11,11 +11,11 @@ export type Watcher = (found: (foreign: Foreign) => void) => void;
 
 /** What `findKind` does with a file, and with the worker in which it is loaded. */
 export interface KindSearch {
-  /** The text of the file says that a watcher will find it. */
+  /** The text of the file says that it will call `expose` or `exposeSolver`. */
   readonly isAnnounced: boolean;
   readonly watchers: readonly Watcher[];
   /** Loads the file. `offer` takes the calls of `exposeSolver` that it makes, at any time. */
-  load(offer: (begin: () => void) => void): Promise<unknown>;
+  load(offer: Loader['offer']): Promise<unknown>;
   functionsOf(module: unknown): Promise<Foreign | undefined>;
   /** Resolves when nothing is pending, or after `ms`. */
   idle(ms: number): Promise<void>;
@@ -25,20 +25,22 @@ export interface KindSearch {
 }
 
 /**
- * Loads a file and finds out its kind. What a watcher finds counts first. Then come a default function, a call of
- * `exposeSolver`, which an imported file may have made, and named exports. If there is none of these, the promise stays
- * pending, and a worker that has nothing else to do ends.
+ * Loads a file and finds out its kind. What a watcher finds counts first. Then come a call of `exposeSolver` by the file,
+ * a default function, such a call by an imported worker file, and named exports. If there is none of these, the promise
+ * stays pending, and a worker that has nothing else to do ends.
  *
  * @returns the functions of a foreign file, or what lets one of our own begin
  */
 export function findKind(search: KindSearch): Promise<Foreign | (() => void)> {
   return new Promise((resolve, reject) => {
     let watched: Foreign | undefined;
-    let offered: (() => void) | undefined;
+    let own: (() => void) | undefined;
+    let imported: (() => void) | undefined;
     let isLoaded = false;
+    let hasMain = false;
     let kind: Foreign | (() => void) | undefined;
     const choose = (plain?: Foreign): void => {
-      if (isLoaded) kind ??= watched ?? offered ?? plain;
+      if (isLoaded) kind ??= watched ?? own ?? (hasMain ? undefined : imported) ?? plain;
       if (kind) resolve(kind);
     };
     for (const watch of search.watchers) {
@@ -48,19 +50,19 @@ export function findKind(search: KindSearch): Promise<Foreign | (() => void)> {
       });
     }
     const examine = async (module: unknown): Promise<void> => {
-      if (hasDefaultFunction(module)) offered = undefined;
-      const plain = watched || offered ? undefined : await search.functionsOf(module);
-      if (plain?.main) offered = undefined;
+      const plain = watched || own ? undefined : await search.functionsOf(module);
+      hasMain = !!plain?.main;
       isLoaded = true;
-      choose(search.isAnnounced || !plain?.main ? undefined : plain);
+      choose();
       if (kind) return;
       search.later(() => kind || search.warn(), WARNING_MS);
       if (!plain) return;
-      await search.idle(search.isAnnounced ? Number.POSITIVE_INFINITY : PATIENCE_MS);
+      await search.idle(search.isAnnounced && !imported ? Number.POSITIVE_INFINITY : PATIENCE_MS);
       choose(plain);
     };
-    const offer = (begin: () => void): void => {
-      offered = begin;
+    const offer: Loader['offer'] = (begin, isOwn) => {
+      if (isOwn) own = begin;
+      else imported = begin;
       choose();
     };
     search.load(offer).then(examine).catch(reject);

@@ -11,7 +11,9 @@ export interface Loader {
   /** The worker file. */
   readonly url: URL;
   /** Takes a call of `exposeSolver` or the like. If that call counts, `begin` is called. */
-  offer(begin: () => void): void;
+  offer(begin: () => void, isOwn: boolean): void;
+  /** Whether the worker file is behind the call that is under way, rather than a worker file that it imports. */
+  isOwnCall(): boolean;
 }
 
 /** Undefined if the worker file is the entry of this thread or process. */

@@ -11,9 +11,10 @@ import { foreignSolver } from '../../../base/interop/foreign-solver.js';
 import type { Envelope } from '../../thread-notices.js';
 import { toBytes } from '../process/frame-bytes.js';
 import { UP } from '../process/pipe-descriptors.js';
-import { callsExpose, mustBeMain, textOf } from './file-text.js';
+import { callsExpose, importsHelper, mustBeMain, textOf } from './file-text.js';
 import { findKind } from './find-kind.js';
 import { FILE, LOADER, type Loader } from './loader-mark.js';
+import { isOwnCall } from './own-call.js';
 import { plainModule, type Transfer } from './plain-module.js';
 import { removeThreadsJsListeners } from './threads-js-listeners.js';
 import { type ParentPort, portInProcess, watchExpose } from './watch-expose.js';
@@ -28,14 +29,15 @@ const loadRuntime = (): Promise<Runtime> => import(new URL('worker.js', import.m
 
 const url = new URL(String(isMainThread ? process.argv.splice(2, 1)[0] : getEnvironmentData(FILE)));
 const text = textOf(url);
-const loader: Loader = { url, offer: () => undefined };
+const isAnnounced = callsExpose(text) || importsHelper(url, text);
+const loader: Loader = { url, offer: () => undefined, isOwnCall: () => isOwnCall(url) };
 Reflect.set(process, LOADER, loader);
 
 async function load(offer: Loader['offer']): Promise<unknown> {
   loader.offer = offer;
   if (url.protocol !== 'file:') return import(url.href);
   const path = fileURLToPath(url);
-  if (mustBeMain(text)) {
+  if (mustBeMain(text, isAnnounced)) {
     process.argv[1] = path;
     Module.runMain(path);
   }
@@ -75,7 +77,7 @@ function warn(): void {
 async function start(): Promise<void> {
   removeThreadsJsListeners();
   const kind = await findKind({
-    isAnnounced: callsExpose(text),
+    isAnnounced,
     watchers: [watchExpose((parentPort as ParentPort | null) ?? portInProcess(url), () => process.exit(1))],
     load,
     functionsOf: async (module) => plainModule(module, (await loadRuntime()).transfer),

@@ -1,3 +1,4 @@
+import type { SolverHooks } from '../../../base/contract/solver.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { Foreign, ForeignCall } from '../../../base/interop/foreign-solver.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
@@ -17,10 +18,6 @@ const isHandler = (given: unknown): given is Handler =>
   typeof given === 'function' && !/^class\b/.test(Function.prototype.toString.call(given));
 
 const defaultOf = (given: unknown): unknown => (given as Exports | undefined)?.default;
-
-/** Whether a module has a default function, also as compiled TypeScript has it. */
-export const hasDefaultFunction = (module: unknown): boolean =>
-  isHandler(defaultOf(module)) || isHandler(defaultOf(defaultOf(module)));
 
 /**
  * Returns the functions of a module, in the forms that piscina, tinypool and jest-worker take. Undefined if it has none.
@@ -43,7 +40,7 @@ export async function plainModule(module: unknown, transfer: Transfer): Promise<
       return isThenable(result) ? Promise.resolve(result).then(moved) : moved(result);
     };
   const named = new Map<string, ForeignCall>();
-  const hooks: Record<string, Handler> = {};
+  const hooks: { setup?: Handler; teardown?: Handler } = {};
   // An ES module's own names come last, so they count. Those of CommonJS are only copies, which need their `this`.
   for (const holder of [inner, outer, module] as Exports[]) {
     for (const name of namesIn(holder)) {
@@ -59,7 +56,19 @@ export async function plainModule(module: unknown, transfer: Transfer): Promise<
     }
   }
   const main = isHandler(inner) ? callOf(inner, outer) : isHandler(outer) ? callOf(outer, outer) : undefined;
-  return main || named.size > 0 ? { main, named, hooks } : undefined;
+  return main || named.size > 0 ? { main, named, hooks: hooksOf(hooks) } : undefined;
+}
+
+/** jest-worker calls these by itself. For other pools they are tasks, which must not run without their argument. */
+function hooksOf({ setup, teardown }: { setup?: Handler; teardown?: Handler }): SolverHooks {
+  let areHooks = true;
+  return {
+    setup(...data: unknown[]) {
+      areHooks = !setup?.length || data.length !== 1 || data[0] !== undefined;
+      return areHooks ? setup?.(...data) : undefined;
+    },
+    teardown: () => (areHooks && teardown?.length === 0 ? teardown() : undefined),
+  };
 }
 
 function handlerIn(name: string, value: unknown): Handler {
