@@ -1,6 +1,9 @@
+import { once } from 'node:events';
 import inspector from 'node:inspector';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { debugging, takeDebugPort } from '../../../src/platform/node/inspector/debugging.js';
+import { hasClient } from '../../../src/platform/node/inspector/has-client.js';
 import { toFlags } from '../../../src/platform/node/start/flag-paths.js';
 import { closed, open } from '../../support/mission.js';
 
@@ -55,9 +58,31 @@ it('keeps the time limits, and says nothing, without a debugger', () => {
   expect(warn).not.toHaveBeenCalled();
 });
 
+/** Stands for the port of the inspector. Returns what attaches a client to it. */
+async function openPort(): Promise<() => Promise<unknown>> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  vi.spyOn(inspector, 'url').mockReturnValue(`ws://127.0.0.1:${port}/`);
+  return () => {
+    const client = connect(port, '127.0.0.1');
+    onTestFinished(() => void client.destroy());
+    return once(server, 'connection');
+  };
+}
+
+it('keeps them on Linux until a debugger is attached', async () => {
+  vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const attach = await openPort();
+  expect(debugging.suspends('startTimeout')).toBe(process.platform !== 'linux');
+  await attach();
+  expect([debugging.suspends('startTimeout'), hasClient(process.pid, 0)]).toEqual([true, true]);
+});
+
 it('keeps them in production, and says that a debugger may be the reason', async () => {
   vi.stubEnv('NODE_ENV', 'production');
-  vi.spyOn(inspector, 'url').mockReturnValue('ws://127.0.0.1:9229/');
+  await (await openPort())();
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const pool = open({ size: 1, grace: 0 });
   await expect(pool.run({ do: 'spin' }, { timeout: 20 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });

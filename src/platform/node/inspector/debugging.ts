@@ -2,13 +2,15 @@ import process from 'node:process';
 import { warnOnce } from '../process-warnings.js';
 import { attempt, type Flag, nameOf, parseFlags, toFlags } from '../start/flag-paths.js';
 import type { Surroundings } from '../start/surroundings.js';
+import { hasClient } from './has-client.js';
 
 /** Whether `NODE_ENV` is not `production`. If the process may not read it, as in Deno without `--allow-env`, it counts as not set. */
 export const isDevelopment = (): boolean => attempt(() => process.env.NODE_ENV) !== 'production';
 
 const isNode = (): boolean => !process.versions.bun && !process.versions.deno;
 
-const isOpen = (): boolean => isNode() && attempt(() => process.getBuiltinModule('node:inspector').url()) !== undefined;
+const ownUrl = (): string | undefined =>
+  isNode() ? attempt(() => process.getBuiltinModule('node:inspector').url()) : undefined;
 
 const OPENS = /^--inspect(-brk|-wait)?$/;
 const isForInspector = (flag: Flag): boolean => OPENS.test(nameOf(flag)) || nameOf(flag) === '--inspect-port';
@@ -26,6 +28,8 @@ export interface DebugPort {
   readonly flags: readonly Flag[];
   /** Our preload must open the port and wait there. Node would wait before that, and outlive a pool that is killed. */
   readonly waits: boolean;
+  /** Set it when the process has started. */
+  pid?: number | undefined;
   /** Call it when the process has ended. */
   release(): void;
 }
@@ -41,7 +45,7 @@ export function takeDebugPort({ flags, env }: Pick<Surroundings, 'flags' | 'env'
   const own = [...parseFlags(process.env.NODE_OPTIONS), ...toFlags(process.execArgv)].filter(isForInspector);
   const all = [...own, ...[...parseFlags(env.NODE_OPTIONS), ...flags].filter(isForInspector)];
   // Without a flag, VS Code may pass over a process whose entry is in `node_modules`, as the loader is.
-  if (portOf(all) === undefined && env.VSCODE_INSPECTOR_OPTIONS && isOpen()) all.push(['--inspect=0']);
+  if (portOf(all) === undefined && env.VSCODE_INSPECTOR_OPTIONS && ownUrl()) all.push(['--inspect=0']);
   let port = portOf(all);
   if (port === undefined) return undefined;
   const used = [portOf(own), ...[...taken].map((other) => other.port)];
@@ -61,8 +65,12 @@ export function takeDebugPort({ flags, env }: Pick<Surroundings, 'flags' | 'env'
   return entry;
 }
 
-/** Node does not say whether a worker is paused, only whether a debugger could pause it. */
-const isDebugged = (): boolean => taken.size > 0 || isOpen();
+/** Node does not say whether a worker is paused, so each debugger that is attached counts. */
+function isDebugged(): boolean {
+  const url = ownUrl();
+  if (url && hasClient(process.pid, Number(/:(\d+)\//.exec(url)?.[1]))) return true;
+  return [...taken].some(({ pid, port }) => pid && hasClient(pid, port));
+}
 
 /** What a pool does about workers that may stand at a breakpoint. */
 interface Debugging {
@@ -74,7 +82,8 @@ interface Debugging {
 
 export const debugging: Debugging = {
   suspends(limit) {
-    if (!isDebugged()) return false;
+    const isAwaited = limit === 'startTimeout' && [...taken].some(({ waits }) => waits);
+    if (!isAwaited && !isDebugged()) return false;
     const suspends = isDevelopment();
     const what = suspends ? 'It gets more time, unless NODE_ENV is production' : 'NODE_ENV is production, so it fails';
     warnOnce(

@@ -95,6 +95,7 @@ class WorkerProcess implements WorkerCarrier {
       this.closeFiles();
       throw error;
     }
+    if (this.debugPort) this.debugPort.pid = child.pid;
     // Without one, it has no pipes either, and cannot be used.
     if (child.pid !== undefined) this.child = child;
     this.listen(child, surroundings, events);
