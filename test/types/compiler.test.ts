@@ -28,9 +28,9 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
     ["of('a').pipe(solveWith(worker, { «concurency»: 2 }))", "Did you mean to write 'concurrency'?"],
   ],
   'size has the wrong type': [
-    ["workerPool({ scheduler, worker, «size»: '4' })", "'string' is not assignable to type 'number"],
-    ["openPool(url, { «size»: '4' })", "'string' is not assignable to type 'number"],
-    ["of(1).pipe(solveWith((n) => n, { «size»: '4' }))", "'string' is not assignable to type 'number"],
+    ["workerPool({ scheduler, worker, «size»: '4' })", "'string' is not assignable to type '((number"],
+    ["openPool(url, { «size»: '4' })", "'string' is not assignable to type '((number"],
+    ["of(1).pipe(solveWith((n) => n, { «size»: '4' }))", "'string' is not assignable to type '((number"],
   ],
   'size is given for a pool that is open': [
     ["of('a').pipe(solveWith(openPool(worker), { «size»: 4 }))", "'size' does not exist"],
@@ -44,6 +44,11 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
       "workerPool({ «scheduler»: numbers, worker: named, solver: 'hash' })",
       "'number' is not assignable to type 'string'",
     ],
+  ],
+  'tasks is no option': [['workerPool({ «tasks»: scheduler, worker })', "'tasks' does not exist"]],
+  'timeout is a text': [
+    ["openPool(worker).run('a', { «timeout»: '5s' })", "'string' is not assignable"],
+    ["openPool(worker).map(scheduler, { «timeout»: '5s' })", "'string' is not assignable"],
   ],
   'worker is missing, a path, or a file without a solver': [
     ['workerPool(«{ scheduler }»)', "'worker' is missing"],
@@ -65,8 +70,8 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
     ['openPool(worker).solve(numbers, { «payload»: (n) => n })', "'number' is not assignable to type 'string'"],
   ],
   'solver has an unknown name': [
-    ["workerPool({ scheduler, worker: named, «solver»: 'hsah' })", `'"hsah"' is not assignable to type '"`],
-    ["openPool(named).run('a', { «solver»: 'hsah' })", `'"hsah"' is not assignable to type '"`],
+    ["workerPool({ scheduler, worker: named, «solver»: 'hsah' })", `'"hsah"' is not assignable to type '(("`],
+    ["openPool(named).run('a', { «solver»: 'hsah' })", `'"hsah"' is not assignable to type '(("`],
   ],
   'solver is missing': [
     ['workerPool({ scheduler, «worker»: named })', 'choose one with the option solver'],
@@ -106,8 +111,8 @@ beforeAll(() => {
   program = ts.createProgram([...files.keys(), EXPORTED], options, host);
 });
 
-/** Returns the code with marks around what is underlined, the lines of the messages, and the notes below them. */
-function complaintsAbout(code: string): { marked: string; lines: string[]; notes: string[] } {
+/** Returns the code with marks around what is underlined, and the lines of the messages. */
+function complaintsAbout(code: string): { marked: string; lines: string[] } {
   const errors = program.getSemanticDiagnostics(program.getSourceFile(fileOf(code)));
   const marked = errors.reduceRight((text, { start = 0, length = 0 }) => {
     const end = start + length;
@@ -115,18 +120,17 @@ function complaintsAbout(code: string): { marked: string; lines: string[]; notes
   }, code);
   const linesOf = ({ messageText }: ts.DiagnosticRelatedInformation): string[] =>
     ts.flattenDiagnosticMessageText(messageText, '\n').split('\n');
-  const notes = errors.flatMap(({ relatedInformation = [] }) => relatedInformation.flatMap(linesOf));
-  return { marked, lines: errors.flatMap(linesOf), notes };
+  return { marked, lines: errors.flatMap(linesOf) };
 }
 
 describe.each(Object.entries(MISTAKES))('%s', (mistake, examples) => {
   test.each(examples)('%s', (code, message) => {
-    const { marked, lines, notes } = complaintsAbout(withHead(code));
+    const { marked, lines } = complaintsAbout(withHead(code));
     expect(marked).toBe(HEAD + code);
     expect(lines.join('\n')).toContain(message);
     expect(lines.length, lines.join('\n')).toBeLessThanOrEqual(5);
     expect(lines.join('\n')).not.toMatch(/overload|TaskFor|SolverTask|NoInfer/);
-    expect([code.match(/«(\w+)»/)?.[1], ...lines, ...notes].join('\n')).toContain(mistake.split(' ')[0]);
+    expect(lines.join('\n')).toMatch(new RegExp(mistake.split(' ')[0] as string, 'i'));
   });
 });
 

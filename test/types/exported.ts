@@ -24,4 +24,6 @@ export const sums$ = workerPool({ scheduler, worker, processResult: (sum) => ({ 
 export const operator = solveWith(pool);
 export const outcomes$ = pool.outcomes(scheduler);
 export const done$ = outcomes$.pipe(map((outcome) => (outcome.status === 'done' ? outcome : undefined)));
+export const parts$ = status$.pipe(map((status) => ({ ...status, host: status.workers[0]?.host })));
+export const members$ = quorum$.pipe(map(({ members }) => members));
 export const workers$ = status$.pipe(map(({ phase, workers }) => ({ phase, workers })));

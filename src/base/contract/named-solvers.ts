@@ -139,5 +139,17 @@ export type Choice<S, N> = {
  */
 export type Given<K extends PropertyKey> = [K] extends [PropertyKey] ? unknown : Record<K, unknown>;
 
+/** Asks nothing of a value. It puts the name of an option into the message about a wrong one. */
+// biome-ignore lint/suspicious/noEmptyInterface: an alias would not show in messages
+export interface Option<_Name> {}
+
+/** Gives each of the options `O` its name. */
+export type Named<O> = {
+  readonly [N in keyof O as unknown extends O[N] ? never : N]?: Option<N> | undefined;
+};
+
+/** The worker `W`. Without a scheduler nothing is inferred, so any worker will do and only that is reported. */
+export type Beside<K, W> = [K] extends [never] ? W : 'scheduler' extends K ? W : unknown;
+
 /** What a scheduler has to give: the tasks `T` of the solver, or with the option `payload` any `M`. */
 export type Scheduled<M, T, K> = 'payload' extends K ? M : T;

@@ -2,7 +2,7 @@ import type { NextObserver } from 'rxjs';
 import type { QueuePolicy } from '../queue-policy.js';
 import type { WindowOptions } from './batch-solver.js';
 import type { Journal } from './journal.js';
-import type { Choice, Given, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
+import type { Choice, Given, Named, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
 import type { DeadLetter, Outcome } from './outcome.js';
 import type { Scheduler } from './scheduler.js';
 import type { Overflow } from './source.js';
@@ -646,7 +646,8 @@ export type StreamOptions<T, R, S, N, P, M, K extends PropertyKey, A = false> = 
   TaskFor<T, S, N, A>
 > &
   Choice<S, N> &
-  Given<K>;
+  Given<K> &
+  Named<SolveOptions<unknown, unknown>>;
 
 /** Options of `workerPool`: where the tasks come from, what solves them, and how. */
 export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerInput<U, R>>

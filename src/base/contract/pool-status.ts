@@ -19,13 +19,16 @@ export interface HostDetails {
   readonly workers: readonly Pick<WorkerStatus, 'id' | 'state' | 'tasks' | 'busyMs'>[];
 }
 
+/** `T` without its name, which `rearguard` does not export. So the declarations of a user's code can spell it out. */
+type Spelt<T> = T extends unknown ? { readonly [N in keyof T]: T[N] } : never;
+
 /** Status of one worker. */
 export interface WorkerStatus {
   readonly id: number;
   /** Name of the host, if this is a host with a crew of its own; see `rearguard/nats`. */
   readonly name?: string | undefined;
   /** More about the host, if this is one. */
-  readonly host?: HostDetails | undefined;
+  readonly host?: Spelt<HostDetails> | undefined;
   readonly state: MemberState;
   /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
   readonly tasks: number;
@@ -109,15 +112,15 @@ export interface PoolStatus {
    * How long tasks waited until they were handed to a worker. Measured while `status$` has subscribers, and `undefined`
    * before. Of a large batch, eight tasks are measured.
    */
-  readonly queuedMs: Percentiles | undefined;
+  readonly queuedMs: Spelt<Percentiles> | undefined;
   /** How long attempts ran. Measured like `queuedMs`. Of a batch, only the mean may be known. */
-  readonly ranMs: Percentiles | undefined;
+  readonly ranMs: Spelt<Percentiles> | undefined;
   readonly workers: readonly WorkerStatus[];
   /**
    * The share of each named solver that was given a call or a stream, by its name. Absent if there is none, and in
    * `natsPool`, where a run has only one solver.
    */
-  readonly solvers?: Readonly<Record<string, SolverStatus>>;
+  readonly solvers?: Readonly<Record<string, Spelt<SolverStatus>>>;
   /** Mean `busyShare` of the workers that have not stopped, from 0 to 1. */
   readonly utilization: number;
   /** Sums the status up in one line, for logs: `String(status)`. A copy of the status does not have this text. */

@@ -11,7 +11,7 @@
 export type MemberState = 'starting' | 'idle' | 'busy' | 'stopping' | 'stopped' | 'lost';
 
 /** One member of the quorum: a scheduler, a worker, a host or a connection. */
-export interface Member {
+export type Member = {
   /** Unique name in the pool, such as `scheduler-1`, `worker-3` or `host-name`. */
   readonly id: string;
   /**
@@ -20,7 +20,7 @@ export interface Member {
    */
   readonly kind: 'scheduler' | 'worker' | 'host' | 'connection';
   readonly state: MemberState;
-}
+};
 
 /** The states of all schedulers and workers of a pool at one moment. */
 export interface Quorum {

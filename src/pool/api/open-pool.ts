@@ -1,5 +1,5 @@
 import { defaultSize, workerProtocols } from '#platform';
-import type { DefaultTask, Openable, OpenSolvers } from '../../base/contract/named-solvers.js';
+import type { DefaultTask, Named, Openable, OpenSolvers } from '../../base/contract/named-solvers.js';
 import type { OpenPoolOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { clockOf, openLinks } from '../open-workers.js';
@@ -46,7 +46,9 @@ import { reuse } from './shared-pool-hook.js';
  */
 export function openPool<T, R, S = unknown, A extends boolean | undefined = boolean>(
   worker: unknown extends Openable<S, A> ? WorkerInput<T, R, S> : Openable<S, A>,
-  options?: OpenPoolOptions<NoInfer<DefaultTask<T, S, A>>> & { readonly spread?: A | undefined },
+  options?: OpenPoolOptions<NoInfer<DefaultTask<T, S, A>>> & {
+    readonly spread?: A | undefined;
+  } & Named<OpenPoolOptions>,
 ): Pool<DefaultTask<T, S, A>, R, OpenSolvers<S, A>> {
   return openAny(worker, options);
 }

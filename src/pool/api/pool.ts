@@ -5,6 +5,7 @@ import { captureContext } from '#platform';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type {
   Choice,
+  Named,
   ResultFor,
   Scheduled,
   SolverResult,
@@ -219,7 +220,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    */
   run<N extends string | undefined = undefined>(
     task: TaskFor<T, S, N>,
-    options?: TaskOptions<TaskFor<T, S, N>> & Choice<S, N>,
+    options?: TaskOptions<TaskFor<T, S, N>> & Choice<S, N> & Named<TaskOptions>,
   ): Promise<ResultFor<R, S, N>> {
     const origin = mayRecordStack() ? new Error() : undefined;
     return new Promise<ResultFor<R, S, N>>((resolve, reject) => {

@@ -1,5 +1,5 @@
 import type { Observable, OperatorFunction } from 'rxjs';
-import type { Given, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
+import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
 import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { asGiven } from '../../base/interop/pollution.js';
@@ -10,7 +10,7 @@ import { uncheckedWorkerPool } from './worker-pool.js';
 /** The options of a crew, unless the names `K` show an open pool, whose crew has started. */
 type CrewOptions<T, A, K> = { readonly spread?: A | undefined } & ('quorum$' extends K
   ? { readonly spread?: undefined }
-  : PoolOptions<T>);
+  : PoolOptions<T> & Named<PoolOptions>);
 
 /**
  * Returns an operator that solves the tasks of an Observable: `source$.pipe(solveWith(pool))`.

@@ -1,6 +1,16 @@
 import { defaultSize, workerProtocols } from '#platform';
-import type { Choice, Given, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
-import type { WorkerPoolOptions } from '../../base/contract/pool-options.js';
+import type {
+  Beside,
+  Choice,
+  Given,
+  Named,
+  ResultFor,
+  Scheduled,
+  Takes,
+  TaskFor,
+  Usable,
+} from '../../base/contract/named-solvers.js';
+import type { PoolOptions, SolveOptions, WorkerPoolOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { abortedBy } from '../../base/interop/abort-listeners.js';
 import { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
@@ -84,9 +94,10 @@ export function workerPool<
     ResultFor<R, S, N>,
     P,
     Takes<U, S, N, A>,
-    Usable<WorkerInput<U, R, S>, S, TaskFor<U, S, N, A>>
+    Beside<K, Usable<WorkerInput<U, R, S>, S, TaskFor<U, S, N, A>>>
   > & { readonly spread?: A | undefined } & Choice<S, N> &
-    Given<K>,
+    Given<K> &
+    Named<PoolOptions & SolveOptions<unknown, unknown>>,
 ): WorkerPool<NoInfer<P>> {
   return uncheckedWorkerPool(options);
 }
