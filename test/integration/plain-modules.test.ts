@@ -49,6 +49,11 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
     expect(latest(pool.status$)).toMatchObject({ retried: 0, failed: 0 });
   });
 
+  it('is the main module if it does nothing otherwise', async () => {
+    const worker = file('a.cjs', `if (require.main === module) import('${own}');`);
+    expect(await open(worker, { isolation }).run(4)).toBe(5);
+  });
+
   it('gives a warning if it offers nothing and has something pending', async () => {
     const worker = file('idle.mjs', 'setInterval(() => {}, 1000);');
     const heard: Error[] = [];
@@ -97,7 +102,6 @@ it('takes what Piscina.move returns: a call moves it, and a stream copies it', a
 it.each([
   ['is no main module', 'a.cjs', 'module.exports = (n) => n + 1; if (require.main === module) process.exit(9);'],
   ['imports a worker file', 'a.mjs', `import one from '${own}'; export default async (n) => one.solve(n / 2) * 2 - 1;`],
-  ['only loads one as the main module', 'a.cjs', `if (require.main === module) import('${own}');`],
   [
     'calls exposeSolver late',
     'a.mjs',

@@ -39,7 +39,10 @@ async function load(offer: Loader['offer']): Promise<unknown> {
   const path = fileURLToPath(url);
   if (mustBeMain(text, isAnnounced)) {
     process.argv[1] = path;
-    Module.runMain(path);
+    // With `--import`, as in each worker process, `runMain` begins later. An import that comes first is no main module.
+    if (/\brequire\.main\b/.test(text) && !text.includes('import.meta')) Reflect.get(Module, '_load')(path, null, true);
+    else Module.runMain(path);
+    await new Promise((resolve) => setImmediate(resolve));
   }
   try {
     return await import(url.href);
