@@ -26,7 +26,7 @@ const OWN_BUNDLE = /connect: ?["'`]exposeSolver["'`]/;
 export const callsExposeSolver = (text: string): boolean => OWN_BUNDLE.test(text) || hasCode(text, OWN_CALL);
 
 /** A call that is made as soon as its file loads. */
-const TOP_LEVEL_CALL = /^(\w[\w .=]*)?(\(0, \w+\.)?expose(Solvers?|BatchSolver|Scheduler)\)?[(<]/m;
+const TOP_LEVEL_CALL = /(^(\w[\w .=]*)?|export default )(\(0, \w+\.)?expose(Solvers?|BatchSolver|Scheduler)\)?[(<]/m;
 const RELATIVE_IMPORTS = /(?<=\b(?:from|import|require)[ (]*["'])\.\.?\/[^"'\n]+/g;
 
 /** Whether it imports a file next to it that has a function which calls `exposeSolver` or the like. */

@@ -1,9 +1,11 @@
 import { realpathSync } from 'node:fs';
 import { attempt } from '../start/flag-paths.js';
 
-/** The frame of the code of a module itself, outside all of its functions. */
+/** The frame of the code of a module itself, outside all of its functions. In Bun and Deno, any function without a name looks like it. */
 const isTopLevel = (site: NodeJS.CallSite): boolean =>
-  !site.getFunctionName() && site.getEnclosingLineNumber() === 1 && site.getEnclosingColumnNumber() === 1;
+  !site.getFunctionName() &&
+  (site.getEnclosingLineNumber?.() ?? 1) === 1 &&
+  (site.getEnclosingColumnNumber?.() ?? 1) === 1;
 
 /**
  * Whether the call that is under way is one of `file`, perhaps through helpers and timers. It is not if the top level of
@@ -11,7 +13,7 @@ const isTopLevel = (site: NodeJS.CallSite): boolean =>
  */
 export function isOwnCall(file: URL): boolean {
   const { prepareStackTrace, stackTraceLimit } = Error;
-  const isOwn = attempt(() => {
+  const isOwn = attempt(function look() {
     Error.stackTraceLimit = Number.POSITIVE_INFINITY;
     Error.prepareStackTrace = (_, sites) => sites;
     const name = (new Error().stack as unknown as NodeJS.CallSite[]).find(isTopLevel)?.getFileName();
