@@ -122,6 +122,10 @@ describe('the text of a file', () => {
     expect(importsHelper(pathToFileURL(join(folder, 'a.ts')), "import { serve } from './serve.js'")).toBe(isHelper);
   });
 
+  it('may have a string of many megabytes', () => {
+    expect(callsExposeSolver(`const wasm = '${'A'.repeat(2 ** 24)}'; exposeSolver(solve)`)).toBe(true);
+  });
+
   it('may be in a data URL', () => {
     const urls = ['data:text/javascript,a%20b,c', `data:text/javascript;base64,${btoa('a b,c')}`];
     expect(urls.map((url) => textOf(new URL(url)))).toEqual(['a b,c', 'a b,c']);

@@ -12,7 +12,9 @@ export function textOf(url: URL): string {
   return href.endsWith(';base64', comma) ? Buffer.from(body, 'base64').toString('latin1') : body;
 }
 
-const COMMENTS_AND_STRINGS = /\/\/.*|\/\*[\s\S]*?\*\/|(['"])(?:\\.|(?!\1)[^\\\n])*\1|`(?:\\.|[^\\`])*`/g;
+/** It takes no stack for each character, because a string may hold a whole WebAssembly module. */
+const COMMENTS_AND_STRINGS =
+  /\/\/.*|\/\*[\s\S]*?\*\/|"[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\\\n]*(?:\\.[^'\\\n]*)*'|`[^`\\]*(?:\\.[^`\\]*)*`/g;
 
 const hasCode = (text: string, code: RegExp): boolean =>
   code.test(text) && code.test(text.replace(COMMENTS_AND_STRINGS, ''));
