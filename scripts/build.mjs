@@ -98,6 +98,8 @@ const PACKAGE = [
         groups: [
           { name: 'base', test: /[\\/](error-classes|closest-name)\.ts$/ },
           { name: 'pool', test: /src[\\/]index\.ts$/ },
+          // It must run before threads.js is loaded.
+          { name: 'earlier-listeners', test: /earlier-listeners\.ts$/ },
           { name: 'report-page', test: /dist[\\/]report[\\/]page\.js$/ },
         ],
       },

@@ -1,10 +1,14 @@
 /**
  * The `Pool` of threads.js, for programs that use it already: it replaces dead workers, and settles every task.
  * It needs the package `threads`, and passes on `spawn`, `Worker`, `Thread` and the rest of it unchanged.
+ * Its import adds no listeners to `process`: those that threads.js adds for signals are removed.
  *
  * @module rearguard/threads
  * @group Reference
  */
+
+import { earlierListeners } from './addons/threads/earlier-listeners.js';
+import { dropThreadsJsListeners } from './base/interop/threads-js-listeners.js';
 
 /** @hidden threads.js documents these. */
 export {
@@ -26,3 +30,5 @@ export {
 export { Pool, type PoolConstructor } from './addons/threads/pool.js';
 export { type PoolEvent, PoolEventType, type PoolOptions, type QueuedTask } from './addons/threads/pool-types.js';
 export { registerSerializer } from './addons/threads/register-serializer.js';
+
+dropThreadsJsListeners(earlierListeners);

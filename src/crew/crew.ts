@@ -76,7 +76,7 @@ export interface CrewEvents {
   /** A worker that has joined is not started after all. */
   startCancelled(id: WorkerId): void;
   /** A worker has said which solvers it has. It gets no task before this returns. */
-  offered?(offer: SolverOffer | undefined): void;
+  offered?(offer: SolverOffer | undefined, isThreadsJs?: boolean): void;
   /** A worker sent a frame: `ready`, outcomes, returned tasks or `stopped`, in the order in which it sent them. */
   frame(id: WorkerId, frame: UpFrame): void;
   /** A worker has a new state as a member of the quorum. It is `stopped` or `lost` only once its thread is gone. */
@@ -356,7 +356,7 @@ export class Crew {
       if (warning) this.config.warn?.(warning);
       this.hasWarnedOfLimit ||= !!warning;
       if (frame.ignoresAbort) worker.aborted = new AbortedTasks();
-      this.events.offered?.(frame.offer);
+      this.events.offered?.(frame.offer, frame.isThreadsJs);
       return this.ready(worker);
     }
     if (frame.type === 'outcomes') return this.answered(worker, frame);

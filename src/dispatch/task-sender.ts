@@ -1,9 +1,8 @@
 import type { SchedulerLike } from 'rxjs';
 import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
-import { cloneError, lossError } from '../base/serialization/clone-error.js';
+import { cloneError } from '../base/serialization/clone-error.js';
 import { estimateBytes } from '../base/serialization/estimate-bytes.js';
-import { findCloneLoss } from '../base/serialization/find-clone-loss.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
 import type { FeedPorts } from './feed-ports.js';
@@ -15,10 +14,6 @@ import type { TimeoutMonitor } from './timeout-monitor.js';
 
 export interface TaskSenderConfig {
   readonly clock: SchedulerLike;
-  /** Checks task values for data that a structured clone would silently change. */
-  readonly checkClones?: boolean;
-  /** The workers are on other machines. Other links check the clones themselves. */
-  readonly isRemote?: boolean;
   /** Sends a frame to a worker. Throws if a value cannot be cloned. */
   send(worker: WorkerId, frame: DownFrame, transfer: TransferList | undefined): void;
   /** Observers of the pool. Default: none. */
@@ -61,7 +56,6 @@ export class TaskSender {
       // A window may hold tasks of other streams.
       if (ports?.payload || ledger.state.assigner)
         frame = { ...frame, values: tasks.map((task) => ledger.payloadOf(task)) };
-      if (config.checkClones && config.isRemote) refuseCloneLoss(frame.values);
       // A task that moves something travels alone.
       config.send(worker, frame, (tasks[0] as Task).moved);
     } catch (error) {
@@ -154,13 +148,4 @@ function tasksFrame(
     skips,
     carried,
   };
-}
-
-/**
- * Refuses task values that a structured clone would silently change.
- *
- * @throws DOMException: `DataCloneError`, about the first of them.
- */
-function refuseCloneLoss(values: readonly unknown[]): void {
-  for (const value of values) if (findCloneLoss(value)) throw lossError(value);
 }

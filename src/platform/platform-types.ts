@@ -4,7 +4,7 @@ import type { ResourceLimits } from '../base/contract/pool-options.js';
 import type { LeaseId, WorkerId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
-import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { LeaseBlock, RunningLease } from '../base/wire/shared-lease-state.js';
 import type { SharedMemory } from '../base/wire/shared-memory.js';
 
 /** How to start a worker. */
@@ -145,8 +145,8 @@ export type OpenCarrier = (places: number) => WorkerCarrier;
 
 /** What a link reads and writes in place of memory that it shares with its worker. */
 export interface LinkLeaseFile extends SharedMemory {
-  /** Lets the worker see that running leases are aborted: those in `leases`, or all. */
-  abort(leases?: readonly LeaseId[]): void;
+  /** Lets the worker see what `write` marks for its running leases: aborts and credit. */
+  mark(write: (block: LeaseBlock) => void): void;
   /** What the worker runs, or was running when it ended. */
   running(): RunningLease[];
 }

@@ -3,6 +3,7 @@ export { checkHooks, checkWorker } from '../crew/check-worker.js';
 export { Crew, type CrewConfig, type CrewEvents, type Outage } from '../crew/crew.js';
 export { inlineLinks } from '../crew/link/inline/inline-link.js';
 export { soon } from '../crew/link/inline/simulated-channel.js';
+export { ThreadsJsValues } from '../crew/link/inline/threads-js-values.js';
 export type { Link, LinkEvents, Loss, OpenLink } from '../crew/link/link.js';
 export { type Failure, failureOf, lossOf, startFailure } from '../crew/link/thread/thread-failure.js';
 export { windowLinks } from '../crew/link/window-link.js';

@@ -11,6 +11,7 @@ import {
   warnOnce,
 } from '#platform';
 import { argumentsOf } from '../base/interop/foreign-solver.js';
+import type { Serializers } from '../base/interop/threads-js-serializers.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { OpenLink } from '../crew/link/link.js';
@@ -22,19 +23,22 @@ import { refusal } from '../platform/option-rules.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 import { checkWindowLimits } from './options/window-option-rules.js';
 
+/** See `ThreadLinkConfig` for `serializers`. */
+type LinkOptions = CheckedPoolOptions & { readonly serializers?: Serializers };
+
 /**
  * Returns the function that starts the workers of a pool. Each pool needs its own.
  *
  * @throws OptionError: `setupData` cannot be cloned, so no worker could receive it, or `window` contradicts another option.
  */
-export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
+export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: LinkOptions): OpenLink {
   const open = linksTo(worker, options);
   if (!options.window) return open;
   checkWindowLimits(options, options.window.size);
   return windowLinks(open);
 }
 
-function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
+function linksTo<T, R>(worker: CheckedWorker<T, R>, options: LinkOptions): OpenLink {
   const { concurrency, startTimeout, recycle, checkClones, spread } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
   const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
@@ -52,6 +56,7 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
   const open = threadLinks({
     ...linkConfig,
     spread,
+    serializers: options.serializers,
     source: worker,
     thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
     startTimeout,

@@ -1,5 +1,14 @@
 import type { LeaseId } from '../base/contract/task.js';
-import { ABORTED, CELLS, type LeaseBlock, SINCE, tagOf, WAITS } from '../base/wire/shared-lease-state.js';
+import {
+  ABORTED,
+  CELLS,
+  CREDIT,
+  CREDITED,
+  type LeaseBlock,
+  SINCE,
+  tagOf,
+  WAITS,
+} from '../base/wire/shared-lease-state.js';
 
 /**
  * Records that a lease runs in a place.
@@ -37,4 +46,10 @@ export function resumeTimer(block: LeaseBlock | undefined, place: number, ms: nu
 /** Whether the link has marked the lease in a place as aborted. */
 export function isAborted(block: LeaseBlock | undefined, place: number, lease: LeaseId): boolean {
   return block !== undefined && Atomics.load(block, place * CELLS + ABORTED) === tagOf(lease);
+}
+
+/** The credit that the link has marked for the lease in a place, or 0. */
+export function creditOf(block: LeaseBlock | undefined, place: number, lease: LeaseId): number {
+  const at = place * CELLS;
+  return block && Atomics.load(block, at + CREDITED) === tagOf(lease) ? Atomics.load(block, at + CREDIT) : 0;
 }

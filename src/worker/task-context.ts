@@ -88,10 +88,7 @@ export class RunningTask implements TaskContext {
   /** Also reads the shared lease block, because no frame arrives during a loop that never yields. */
   get aborted(): boolean {
     const { block, leaseFile } = this.worker;
-    return (
-      this.givenUp !== undefined ||
-      (leaseFile?.isAborted(this.place, this.lease) ?? isAborted(block, this.place, this.lease))
-    );
+    return this.givenUp !== undefined || isAborted(leaseFile?.marks() ?? block, this.place, this.lease);
   }
 
   /** A new bound function on each access, so that it can be destructured from the context. */

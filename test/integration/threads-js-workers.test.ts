@@ -1,12 +1,14 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { openPool, type Pool, type PoolOptions, solveWith, type TaskError, workerPool } from 'rearguard';
-import { openNatsPool, serveWorkers } from 'rearguard/nats';
+import { fileJournal } from 'rearguard/journal';
+import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
 import { inlineNats } from 'rearguard/testing';
 import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { fromText, toText } from '../../src/addons/journal/format/value-text.js';
 import { Money, NoFunds, serializer } from '../fixtures/threads-js/money.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, fixture, latest } from '../support/mission.js';
@@ -130,6 +132,12 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
       ]);
     });
 
+    it('keeps emitting from a loop that never yields', async () => {
+      const signal = join(temporaryFolder(), 'stop');
+      const counts = await all(solve('busy', signal).pipe(tap((count) => count === 20 && writeFileSync(signal, ''))));
+      expect(counts).toEqual([...counts.keys()]);
+    });
+
     it('keeps a Subject open beside other calls, and unsubscribes in the same worker', async () => {
       const who = await run('who');
       const publish = (value: unknown) => value === 'listening' && void run('publish', 0);
@@ -208,6 +216,57 @@ describe('beside threads.js', () => {
     await host.close();
   });
 
+  const centsOf = (money: unknown): unknown => money instanceof Money && money.cents;
+
+  it('applies the serializers across hosts, and refuses them in a stored run', async () => {
+    const where = { connection: inlineNats(), name: 'money' };
+    const host = serveWorkers({ ...where, worker: file('module.worker.mjs'), size: 1, spread: true });
+    const pool = openNatsPool<unknown, unknown>(where);
+    expect(centsOf(await pool.run([new Money(21)], { solver: 'double' }))).toBe(42);
+    expect((await all(pool.solve([[2]], { solver: 'coins' }))).map(centsOf)).toEqual([1, 1]);
+    await expect(pool.run([new Money(5)], { solver: 'withdraw' })).rejects.toMatchObject({
+      cause: expect.any(NoFunds),
+    });
+    await expect(pool.run([[new Money(1)]], { solver: 'echo' })).rejects.toThrow('task[0][0] is a Money');
+    await pool.close();
+    const run$ = natsPool({ ...where, solver: 'double', scheduler: [[new Money(1)]] });
+    await expect(all(run$)).rejects.toThrow('the serializers of threads.js cannot be used with natsPool');
+    await host.close();
+  });
+
+  it('applies the serializers to what a journal stores', async () => {
+    const path = join(temporaryFolder(), 'money.jsonl');
+    const run = () =>
+      all(
+        workerPool({
+          worker: file('module.worker.mjs'),
+          solver: 'double',
+          spread: true,
+          size: 1,
+          scheduler: [[new Money(21)]],
+          id: () => 'only',
+          journal: fileJournal(path, { replay: 'results' }),
+        }),
+      );
+    expect([...(await run()), ...(await run())].map(centsOf)).toEqual([42, 42]);
+    const [date, money] = fromText(JSON.parse(toText([new Date(5), new Money(2)]))) as unknown[];
+    expect([date, centsOf(money)]).toEqual([new Date(5), 2]);
+  });
+
+  it('adds the extension, and loads TypeScript with the ts-node of the project', async () => {
+    const folder = temporaryFolder();
+    const register = join(folder, 'node_modules/ts-node/register');
+    mkdirSync(register, { recursive: true });
+    symlinkSync(fileURLToPath(new URL('../../node_modules/threads', import.meta.url)), join(register, '../../threads'));
+    writeFileSync(
+      join(register, 'transpile-only.js'),
+      `require.extensions['.ts'] = (module, file) => module._compile(require('fs').readFileSync(file, 'utf8').replace('<number>', ''), file)`,
+    );
+    writeFileSync(join(folder, 'next.ts'), `require('threads/worker').expose((n) => <number>n + 1)`);
+    const next$ = of(1).pipe(solveWith(pathToFileURL(join(folder, 'next')), { size: 1, execArgv: [] }));
+    expect(await all(next$)).toEqual([2]);
+  });
+
   it('gives up a worker if a serializer cannot read one of several results', async () => {
     const pool = openPool(file('faults.worker.mjs'), { size: 1 });
     const seen: unknown[] = [];
@@ -229,6 +288,6 @@ describe('beside threads.js', () => {
   it('does not load it on the main thread, but uses its serializers and its Worker', async () => {
     const { stdout, ...rest } = await start('node', [fileURLToPath(file('registers.mjs'))]).ended;
     expect(rest).toEqual({ code: 0, stderr: '' });
-    expect(JSON.parse(stdout)).toEqual({ loaded: [], listeners: 0, cents: 42 });
+    expect(JSON.parse(stdout)).toEqual({ loaded: [], listeners: 0, cents: 84, kept: 1 });
   });
 });

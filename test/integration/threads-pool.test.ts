@@ -1,5 +1,4 @@
-// The Pool of rearguard/threads, with the real threads.js. Its import adds listeners for signals, so this file must not
-// share its process: it does not, because it mentions `emitWarning`.
+// The Pool of rearguard/threads, with the real threads.js. This file does not share its process: it mentions `emitWarning`.
 import { OptionError, PoolClosedError, QueueFullError, SpawnError, WorkerLostError } from 'rearguard';
 import { BlobWorker, Pool, type PoolOptions, spawn, Thread, Transfer, Worker } from 'rearguard/threads';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -81,6 +80,11 @@ function silenceWarnings() {
   onTestFinished(() => warn.mockRestore());
   return warn;
 }
+
+it('leaves no listener of threads.js for signals', () => {
+  const listeners = [...process.listeners('SIGINT'), ...process.listeners('SIGTERM')];
+  expect(listeners.join()).not.toContain('terminateWorkersAndMaster');
+});
 
 describe('as in threads.js', () => {
   it('tells the life of a task in events, and then completes', async () => {
@@ -339,6 +343,17 @@ describe('a start that fails', () => {
     expect(() => pool.queue(() => 1)).toThrow(expect.objectContaining(expected));
     await expect(pool.completed(true)).rejects.toMatchObject(expected);
     await pool.terminate();
+  });
+
+  it('is not tried again if no worker has called expose within the timeout of spawn', async () => {
+    let starts = 0;
+    const { pool } = open(2, () => {
+      starts++;
+      return spawn(Object.assign(new EventTarget(), { postMessage: ignore, terminate: ignore }), { timeout: 1 });
+    });
+    await expect(pool.completed()).rejects.toThrow('Make sure the worker calls expose()');
+    await pool.terminate();
+    expect(starts).toBeLessThanOrEqual(3);
   });
 
   it('throws at once if the file is missing', () => {

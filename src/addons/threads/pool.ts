@@ -70,8 +70,8 @@ export interface PoolConstructor {
   /**
    * Makes a pool and starts its workers. They keep the process alive until `terminate` is called.
    *
-   * A start that fails is tried again. If no worker has ever been ready and each has failed three times, the pool
-   * fails with what was thrown, or else with a `SpawnError`.
+   * A start that fails is tried again. If no worker has ever been ready and each has failed three times, or has once
+   * reached the `timeout` of `spawn`, the pool fails with what was thrown, or else with a `SpawnError`.
    *
    * @param spawnWorker - makes a new thread each time: `() => spawn(new Worker('./worker'))`.
    * @param sizeOrOptions - the number of workers, or options.

@@ -11,6 +11,9 @@ import { SpawnedLink } from './spawned-link.js';
 /** Time in which a function may still settle its task after its worker was lost. */
 const GRACE_MS = 1_000;
 
+/** What `spawn` says after its timeout. Further tries of all workers would take as long again. */
+const NO_INIT = 'Timeout: Did not receive an init message';
+
 interface Settings {
   readonly size: number;
   readonly concurrency: number;
@@ -50,6 +53,8 @@ export class ThreadPool<W> {
   private nextId = 1;
   private isInitialized = false;
   private isClosing = false;
+  /** Number of starts that `spawn` has timed out. Undefined once a worker has been ready. */
+  private timeouts: number | undefined = 0;
   /** Set if no worker could ever be started. */
   private failure: { readonly error: unknown } | undefined;
   private ended: Promise<unknown> | undefined;
@@ -91,8 +96,12 @@ export class ThreadPool<W> {
       warn,
     };
     this.crew = new Crew(config, {
-      frame: (_, { type }) => type === 'ready' && this.workersChanged(),
-      lost: (id) => this.lost(id),
+      frame: (_, { type }) => {
+        if (type !== 'ready') return;
+        this.timeouts = undefined;
+        this.workersChanged();
+      },
+      lost: (id, loss) => this.lost(id, loss),
       outage: (outage) => outage && this.failBacklog(outage.loss),
       noWorkersLeft: (loss) => this.fail(loss.cause ?? noWorkersError(loss)),
       joined: ignore,
@@ -258,7 +267,7 @@ export class ThreadPool<W> {
   }
 
   /** The places of a lost worker are free at once: its functions may queue their work again, and await that. */
-  private lost(id: number): void {
+  private lost(id: number, { cause }: Loss): void {
     const { tasks, error, gone } = this.links.find((link) => link.id === id) as SpawnedLink<W>;
     this.leaving.add(gone);
     void gone?.then(() => this.leaving.delete(gone));
@@ -271,7 +280,10 @@ export class ThreadPool<W> {
         this.moveOn();
       }, GRACE_MS);
     }
-    this.workersChanged();
+    const isTimeout = cause instanceof Error && cause.message.startsWith(NO_INIT);
+    if (!isTimeout || this.timeouts === undefined || ++this.timeouts < this.settings.size) return this.workersChanged();
+    this.crew.stop();
+    this.fail(cause);
   }
 
   /** Fails the jobs that have not begun. The crew keeps trying, and later jobs wait for its next try. */

@@ -33,7 +33,7 @@ function unwrapThreadsJs(given: object): ReturnType<typeof unwrapMove> {
 }
 
 /** A longer array is data, not a list of arguments. */
-const MAX_ARGUMENTS = 32;
+export const MAX_ARGUMENTS = 32;
 
 /** Returns what the arguments in a task ask to move, each with a `Transfer` of its own. Undefined if there is none. */
 export function movedArguments(task: unknown): TransferList | undefined {

@@ -12,13 +12,16 @@ export interface Serializers {
   deserialize(message: unknown): unknown;
 }
 
-let registered: Serializers = {
+/** What threads.js does if no serializer is registered. */
+export const defaultSerializers: Serializers = {
   serialize: (input) =>
     input instanceof Error
       ? { __error_marker: MARKER, name: input.name, message: input.message, stack: input.stack }
       : input,
   deserialize: errorOf,
 };
+
+let registered = defaultSerializers;
 
 /** Stands for the serializers of threads.js where the pool cannot find them: in pages and bundles. */
 export const registeredSerializers: Serializers = {

@@ -2,8 +2,9 @@ import type { LeaseId } from '../contract/task.js';
 import type { SharedMemory } from './shared-memory.js';
 
 /**
- * A few integers that a worker and its link share. Each place has four cells: the tag of the running lease
- * (0 if there is none), its start time, the tag of a lease that is to be aborted, and whether the running lease waits for credit.
+ * A few integers that a worker and its link share. Each place has six cells: the tag of the running lease
+ * (0 if there is none), its start time, the tag of a lease that is to be aborted, whether the running lease waits for credit,
+ * and the tag of a lease with its latest credit.
  * The block outlives the worker, so the link can tell which tasks were running when the worker died.
  * Both sides can use it while the worker runs a loop that receives no messages.
  */
@@ -19,10 +20,12 @@ export interface RunningLease {
 }
 
 /** Number of cells for each place. The constants below are offsets in them; the tag is at 0. */
-export const CELLS = 4;
+export const CELLS = 6;
 export const SINCE = 1;
 export const ABORTED = 2;
 export const WAITS = 3;
+export const CREDITED = 4;
+export const CREDIT = 5;
 
 const MAX_TAG = 2 ** 31 - 1;
 
@@ -34,8 +37,8 @@ export interface LeaseFile extends SharedMemory {
   readonly block: LeaseBlock;
   /** Writes the block and the cells that have changed. `load` does that as well. */
   save(): void;
-  /** Whether the link has aborted a running lease. */
-  isAborted(place: number, lease: LeaseId): boolean;
+  /** Returns a block with the cells that the link writes: aborts and credit. */
+  marks(): LeaseBlock;
 }
 
 /** Number of cells in a block. */
@@ -71,5 +74,16 @@ export function markAborted(block: LeaseBlock | undefined, leases?: readonly Lea
   for (let at = 0; at < block.length; at += CELLS) {
     const tag = Atomics.load(block, at);
     if (tag !== 0 && (tags === undefined || tags.includes(tag))) Atomics.store(block, at + ABORTED, tag);
+  }
+}
+
+/** Tells a running lease how many results it may send in total. */
+export function markCredit(block: LeaseBlock | undefined, lease: LeaseId, until: number): void {
+  if (!block) return;
+  for (let at = 0; at < block.length; at += CELLS) {
+    if (Atomics.load(block, at) !== tagOf(lease)) continue;
+    // The tag comes last, so no lease sees the credit of the one before. Cut to 32 bits, a credit only gets smaller.
+    Atomics.store(block, at + CREDIT, until);
+    Atomics.store(block, at + CREDITED, tagOf(lease));
   }
 }

@@ -3,12 +3,13 @@ import { existsSync, statSync } from 'node:fs';
 /**
  * Returns the file that a compiler has made of a worker file in TypeScript, if only that one exists. `tsc` compiles
  * `solve.worker.ts` to `solve.worker.js`, but leaves `new URL('./solve.worker.ts', import.meta.url)` as it is.
+ * It also adds an extension that was left out, as `Worker` of threads.js does.
  */
 export function compiledFile(url: URL): URL {
-  if (url.protocol !== 'file:' || !/\.[cm]?tsx?$/.test(url.pathname) || existsSync(url)) return url;
-  const compiled = new URL(url);
-  compiled.pathname = url.pathname.replace(/tsx?$/, 'js');
-  return existsSync(compiled) ? compiled : url;
+  if (url.protocol !== 'file:' || existsSync(url)) return url;
+  const { pathname: path } = url;
+  const paths = /\.[cm]?tsx?$/.test(path) ? [path.replace(/tsx?$/, 'js')] : [`${path}.js`, `${path}.ts`];
+  return paths.map((pathname) => Object.assign(new URL(url), { pathname })).find((each) => existsSync(each)) ?? url;
 }
 
 /** A value that changes when a worker file is written. Undefined if there is no file. */

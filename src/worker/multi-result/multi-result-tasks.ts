@@ -1,5 +1,5 @@
 import type { LeaseId } from '../../base/contract/task.js';
-import { pauseTimer, resumeTimer } from '../lease-state-writer.js';
+import { creditOf, pauseTimer, resumeTimer } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
 import type { ThreadEnv } from '../thread-env.js';
 import { snapshotResult } from '../transfer.js';
@@ -68,6 +68,7 @@ export class MultiResultTasks {
     let given = 0;
     return {
       now: () => env.now(),
+      credit: () => creditOf(task.worker.leaseFile?.marks() ?? task.worker.block, task.place, lease),
       part(value) {
         try {
           runner.part(lease, given++, value);

@@ -54,6 +54,7 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
   }
 
   next(value: unknown): void {
+    if (this.quota.isSpent && !this.closed) this.allow(this.port.credit());
     if (this.closed) return;
     if (this.bytes >= MAX_MIB * 2 ** 20) {
       return this.giveUp(

@@ -2,6 +2,8 @@
 export interface EmitterPort {
   /** Milliseconds, with fractions. */
   now(): number;
+  /** The credit in shared memory, or 0. It also grows during a loop that lets no frame in. */
+  credit(): number;
   /** Sends a result, or calls `giveUp` if it cannot be cloned. The emitter has checked its quota. */
   part(value: unknown): void;
   /** Copies a result that has to wait behind `ahead` others. Throws if it cannot be cloned. */

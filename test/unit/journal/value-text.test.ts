@@ -28,6 +28,7 @@ describe('what JSON cannot hold comes back as well', () => {
     ['bytes', new Uint8Array([1, 2, 3])],
     ['numbers', new Float64Array([1.5, Number.NaN])],
     ['an object that looks encoded', { $packed: ['AA=='] }],
+    ['an object that looks serialized', { $serialized: [1] }],
     ['a cycle', cycle],
   ])('%s', (_, value) => {
     expect(toText(value)).toMatch(/^\{"\$packed":/);

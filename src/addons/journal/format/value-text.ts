@@ -1,4 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
+import { loadedSerializers } from '#platform';
+import { MAX_ARGUMENTS } from '../../../base/interop/moved-value.js';
+import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
 import { pack, unpack } from '../../../base/serialization/pack-values.js';
 import { SeenObjects } from '../../../base/serialization/seen-objects.js';
 import { hasNoNames } from '../../../base/serialization/value-format.js';
@@ -6,6 +9,13 @@ import { hasNoNames } from '../../../base/serialization/value-format.js';
 /** The only property of an object that stands for a value which JSON cannot hold. */
 const PACKED = '$packed';
 type PackedText = readonly [bytes?: string, natives?: string];
+
+/** The same for what the serializers of threads.js have made: of a value, or of the arguments at some positions of a task. */
+const SERIALIZED = '$serialized';
+type SerializedText = readonly [value: unknown, positions?: readonly number[]];
+
+let serializers: Serializers | undefined;
+const threadsJs = (): Serializers => (serializers ??= loadedSerializers());
 
 /** Deeper values are packed, because parsers of JSON have limits. */
 const MAX_DEPTH = 24;
@@ -20,15 +30,44 @@ const LONG_ARRAY = 256;
  */
 export function toText(value: unknown): string {
   if (value === undefined) return `{"${PACKED}":[]}`;
-  if (fitsJson(value, MAX_DEPTH) && !isPacked(value)) return JSON.stringify(value);
+  if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value)) return JSON.stringify(value);
+  return serializedText(value) ?? packedText(value);
+}
+
+function packedText(value: unknown): string {
   const packed = pack(value, { remote: 'a journal' });
   if (!Array.isArray(packed)) return `{"${PACKED}":["${base64(packed)}"]}`;
   const [bytes, ...natives] = packed;
   return `{"${PACKED}":["${base64(bytes as Uint8Array)}","${base64(serialize(natives))}"]}`;
 }
 
+/** Only an instance of a class of the user is given to the serializers: packing would make a plain object of it. */
+function serialized(value: unknown): unknown {
+  const maker = typeof value === 'object' ? value?.constructor : undefined;
+  if (typeof maker !== 'function' || maker.name in globalThis) return value;
+  const made = threadsJs().serialize(value);
+  // Packing keeps more of an error than threads.js does.
+  return Object(made).__error_marker ? value : made;
+}
+
+/** Undefined if no serializer changes anything. */
+function serializedText(value: unknown): string | undefined {
+  const whole = serialized(value);
+  if (!Object.is(whole, value)) return `{"${SERIALIZED}":[${packedText(whole)}]}`;
+  if (!Array.isArray(value) || value.length > MAX_ARGUMENTS) return undefined;
+  const made = value.map(serialized);
+  const positions = [...made.keys()].filter((at) => !Object.is(made[at], value[at]));
+  return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(made)},[${positions}]]}` : undefined;
+}
+
 /** Restores a value from the parsed text of `toText`. */
 export function fromText(parsed: unknown): unknown {
+  if (isSerialized(parsed)) {
+    const [text, positions] = parsed[SERIALIZED];
+    const made = fromText(text) as unknown[];
+    for (const at of positions ?? []) made[at] = threadsJs().deserialize(made[at]);
+    return positions ? made : threadsJs().deserialize(made);
+  }
   if (!isPacked(parsed)) return parsed;
   const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
   return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
@@ -39,6 +78,9 @@ const base64 = ({ buffer, byteOffset, length }: Uint8Array): string =>
 
 const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } =>
   typeof value === 'object' && value !== null && PACKED in value && Object.keys(value).length === 1;
+
+const isSerialized = (value: unknown): value is { readonly [SERIALIZED]: SerializedText } =>
+  typeof value === 'object' && value !== null && SERIALIZED in value && Object.keys(value).length === 1;
 
 /** Whether JSON gives the same value back. */
 function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {

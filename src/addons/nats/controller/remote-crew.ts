@@ -1,8 +1,10 @@
+import { loadedSerializers } from '#platform';
 import type { Broker, Connector } from '../../../base/contract/broker.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import type { SolverOffer } from '../../../base/contract/solver.js';
 import type { WorkerId } from '../../../base/contract/task.js';
 import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
+import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
 import { AttemptLines } from '../../../platform/node/logs/attempt-lines.js';
 import {
@@ -10,6 +12,7 @@ import {
   type MemberHandle,
   type PoolCrew,
   type PoolEngine,
+  ThreadsJsValues,
   ThroughputMeter,
   withText,
 } from '../../../pool/extension.js';
@@ -81,7 +84,7 @@ export class RemoteCrew implements PoolCrew {
     this.meter = new ThroughputMeter(clock.now(), 1);
     this.engine = assemblePool(options, clock, () => this);
     this.limitResults = leader.journal ? undefined : streamBudgets(this.engine.stages.dispatcher, options.queueBytes);
-    this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now(), options.window?.size ?? 1);
+    this.slots = new RemoteSlots(this.engine, leader.journal, () => clock.now(), options);
     const { shared } = options;
     this.gate =
       shared &&
@@ -260,10 +263,15 @@ export class RemoteCrew implements PoolCrew {
     this.engine.logs$.next(line);
   }
 
-  private joined(host: RemoteHost, { name, details, offer, inherited }: Joined): void {
+  private joined(host: RemoteHost, { name, details, offer, threadsJs, inherited }: Joined): void {
     const { engine, leader } = this;
     for (const other of this.shown) if (other.phase === 'lost' && other.name === name) this.hide(other);
     Object.assign(host, { name, details });
+    if (threadsJs) {
+      const isRefused = leader.journal || this.options.shared?.ids;
+      const serializers = isRefused ? refusing(leader.journal ? 'natsPool' : 'shared.ids') : undefined;
+      host.threadsJs = new ThreadsJsValues({ ...threadsJs, serializers }, (cause) => leader.failed(cause));
+    }
     this.shown.add(host);
     for (const [index, message] of this.broadcasts.entries()) host.channel.send({ type: 'broadcast', message, index });
     host.member = engine.stages.membership.addHost(name);
@@ -324,6 +332,17 @@ export class RemoteCrew implements PoolCrew {
     this.shown.delete(host);
     host.member?.leave();
   }
+}
+
+/** Returns serializers that throw where those of the program would change a value: other controllers would get it changed. */
+function refusing(what: string): Serializers {
+  const { serialize, deserialize } = loadedSerializers();
+  const checked = (convert: (value: unknown) => unknown) => (value: unknown) => {
+    const made = convert(value);
+    if (Object.is(made, value) || made instanceof Error || value instanceof Error) return made;
+    throw new TypeError(`the serializers of threads.js cannot be used with ${what}: send and return plain data`);
+  };
+  return { serialize: checked(serialize), deserialize: checked(deserialize) };
 }
 
 /** Opens a pool on the hosts that stores nothing on the server. */

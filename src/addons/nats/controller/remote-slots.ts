@@ -1,7 +1,10 @@
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import { lossError } from '../../../base/serialization/clone-error.js';
+import { findCloneLoss } from '../../../base/serialization/find-clone-loss.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type { DownFrame, TasksFrame } from '../../../base/wire/worker-frames.js';
 import { type Dispatcher, failuresOf, type Loss, type PoolEngine, serves, taskOf } from '../../../pool/extension.js';
+import type { CheckedController } from '../options/check-nats-options.js';
 import type { Answer, SlotLost } from '../protocol/messages.js';
 import { batchMessage, LOST_WITH_HOST } from './batch-message.js';
 import type { JournalPort } from './journal-port.js';
@@ -38,14 +41,16 @@ export class RemoteSlots {
   private readonly now: () => number;
   /** The size of a window, or 1. */
   private readonly tasksPerSlot: number;
+  private readonly checkClones: boolean;
   /** Number of unanswered tasks of each slot. */
   private readonly inHand = new Map<WorkerId, number>();
   /** Slots whose task is to have the host for itself, and has not begun. */
   private readonly awaitingHost = new Set<WorkerId>();
   private readonly failedDeliveries = new WeakMap<Task, number>();
 
-  constructor(engine: PoolEngine, journal: JournalPort | undefined, now: () => number, tasksPerSlot: number) {
-    this.tasksPerSlot = tasksPerSlot;
+  constructor(engine: PoolEngine, journal: JournalPort | undefined, now: () => number, options: CheckedController) {
+    this.tasksPerSlot = options.window?.size ?? 1;
+    this.checkClones = options.checkClones;
     this.engine = engine;
     this.dispatcher = engine.stages.dispatcher;
     this.journal = journal;
@@ -119,7 +124,8 @@ export class RemoteSlots {
       this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now(), host.name);
     else if (answer.type === 'begun') this.awaitingHost.delete(slot);
     else if (answer.type === 'frame') {
-      const { frame } = answer;
+      const [frame] = host.threadsJs?.up([answer.frame]) ?? [answer.frame];
+      if (!frame) return;
       if (frame.type === 'returned') {
         // More may wait there, for which yet another host has room.
         host.mayYield ||= frame.leases.length > 0;
@@ -228,6 +234,8 @@ export class RemoteSlots {
     const ledger = state.workers.get(slot);
     const host = this.placement.choose(slot);
     if (!ledger || !host) return;
+    const sent = (host.threadsJs?.down(frame) ?? frame) as TasksFrame;
+    if (this.checkClones) for (const value of sent.values) if (findCloneLoss(value)) throw lossError(value);
     const from = frame.first - ledger.firstOpenLease;
     const tasks = ledger.openLeases.slice(from, from + frame.values.length) as Task[];
     const entries = this.journal?.leasing(tasks);
@@ -235,7 +243,7 @@ export class RemoteSlots {
       const leases = tasks.map((_, at) => frame.first + at);
       return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries.waitMs });
     }
-    const message = batchMessage(state, slot, frame, tasks, entries, this.sick.failedOn(host, tasks));
+    const message = batchMessage(state, slot, sent, tasks, entries, this.sick.failedOn(host, tasks));
     host.channel.send(message);
     if (message.alone === 'host') this.awaitingHost.add(slot);
     else this.awaitingHost.delete(slot);

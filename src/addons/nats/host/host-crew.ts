@@ -5,6 +5,7 @@ import type { MemberState } from '../../../base/contract/quorum.js';
 import type { SolverOffer } from '../../../base/contract/solver.js';
 import type { WorkerId } from '../../../base/contract/task.js';
 import { SpawnError, TeardownError } from '../../../base/errors/error-classes.js';
+import { defaultSerializers } from '../../../base/interop/threads-js-serializers.js';
 import { decodeError, restMsOf } from '../../../base/wire/decode-error.js';
 import { elapsedMs, type RunningLease } from '../../../base/wire/shared-lease-state.js';
 import type { EncodedError, UpFrame } from '../../../base/wire/worker-frames.js';
@@ -26,6 +27,7 @@ import {
   windowLinks,
 } from '../../../pool/extension.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
+import type { Joined } from '../protocol/messages.js';
 import { DoubtedAnswers } from './doubted-answers.js';
 import { newHostWorker } from './host-model.js';
 import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';
@@ -57,6 +59,7 @@ export class HostCrew implements CrewEvents {
   /** No worker can be started at present. */
   isOut = false;
   offer: SolverOffer | undefined;
+  threadsJs: Joined['threadsJs'];
   private readonly options: CheckedHost;
   private readonly events: HostCrewEvents;
   private readonly observers: ObserverHub;
@@ -67,7 +70,8 @@ export class HostCrew implements CrewEvents {
     this.events = events;
     const config = { ...options, name: `rearguard ${options.name}` };
     const clock = clockOf(options.worker);
-    const open = openLinks(options.worker, config);
+    // The controller applies the serializers of threads.js: what they make could not travel.
+    const open = openLinks(options.worker, { ...config, serializers: defaultSerializers });
     const hasWindows = (): boolean => this.offer === 'batch';
     this.clock = clock;
     this.observers = new ObserverHub(() => clock.now());
@@ -115,10 +119,11 @@ export class HostCrew implements CrewEvents {
     this.membership.workerIs(id, state);
   }
 
-  offered(offer: SolverOffer | undefined): void {
+  offered(offer: SolverOffer | undefined, isThreadsJs?: boolean): void {
     if (this.isReady) return;
     this.isReady = true;
     this.offer = offer;
+    if (isThreadsJs) this.threadsJs = { spread: this.options.spread };
     this.events.ready();
   }
 

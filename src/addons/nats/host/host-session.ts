@@ -104,12 +104,13 @@ export class HostSession implements Tenant {
     if (terms.wantsLogs)
       this.logs = new LogForwarder(host.name, (line) => (terms.run ? this.notify(line) : this.channel.send(line)));
     const inherited = [...(predecessor?.active ?? [])];
-    const { offer, relay } = host.crew;
+    const { offer, threadsJs, relay } = host.crew;
     this.send({
       type: 'joined',
       name: host.name,
       details: host.details(),
       offer,
+      ...(threadsJs && { threadsJs }),
       inherited: inherited.flatMap(batchesOf).flatMap(bequeath),
     });
     for (const slot of inherited) {

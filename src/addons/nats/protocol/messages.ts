@@ -165,6 +165,8 @@ export interface Joined {
   readonly name: string;
   readonly details: HostDetails;
   readonly offer: SolverOffer | undefined;
+  /** Set if its workers call `expose` of threads.js. The controller applies the serializers then. */
+  readonly threadsJs?: { readonly spread: boolean | undefined } | undefined;
   /** Tasks that it still has from earlier controllers of the run. All that it answered to them is stored. */
   readonly inherited: readonly TaskName[];
 }

@@ -1,7 +1,7 @@
 /** Runs workers and schedulers on the caller's thread. Browsers use `lazy-inline.ts` instead. */
 
 import { type OpenBridge, openBridge } from './threads-js-bridge.js';
-import { ThreadsJsValues } from './threads-js-values.js';
+import { type ThreadsJsTerms, ThreadsJsValues } from './threads-js-values.js';
 
 export { inlineLinks } from './inline-link.js';
 export { inlineScheduler } from './inline-scheduler.js';
@@ -10,5 +10,5 @@ export { inlineScheduler } from './inline-scheduler.js';
 export const loadBridge = async (): Promise<OpenBridge> => openBridge;
 
 /** See `ThreadsJsValues`. */
-export const threadsJsValues = (spread: boolean | undefined, unreadable: (cause: unknown) => void): ThreadsJsValues =>
-  new ThreadsJsValues(spread, unreadable);
+export const threadsJsValues = (terms: ThreadsJsTerms, unreadable: (cause: unknown) => void): ThreadsJsValues =>
+  new ThreadsJsValues(terms, unreadable);

@@ -49,7 +49,7 @@ export async function loadBridge(): Promise<OpenBridge> {
 let values: typeof eagerValues;
 
 /** In a page, no worker of threads.js is ready before `loadBridge` has ended. */
-export const threadsJsValues: typeof eagerValues = (spread, unreadable) => values(spread, unreadable);
+export const threadsJsValues: typeof eagerValues = (terms, unreadable) => values(terms, unreadable);
 
 class LazyLink implements Link {
   readonly id: number;

@@ -3,15 +3,23 @@ import { registeredSerializers, type Serializers } from '../../../base/interop/t
 import { encodeError } from '../../../base/wire/encode-error.js';
 import type { DownFrame, EncodedError, UpFrame } from '../../../base/wire/worker-frames.js';
 
+/** How the values of a worker of threads.js are treated. */
+export interface ThreadsJsTerms {
+  readonly spread?: boolean | undefined;
+  /** Default: those that the program has registered. */
+  readonly serializers?: Serializers | undefined;
+}
+
 /** Does to arguments and results what the main thread of threads.js does: it unwraps `Transfer`, and applies the serializers. */
 export class ThreadsJsValues {
-  private readonly serializers: Serializers = loadedSerializers?.() ?? registeredSerializers;
+  private readonly serializers: Serializers;
   private readonly spread: boolean | undefined;
   private readonly unreadable: (cause: unknown) => void;
   private isDeaf = false;
 
   /** @param unreadable - called if a serializer throws at one of several results. No later frame is passed on. */
-  constructor(spread: boolean | undefined, unreadable: (cause: unknown) => void) {
+  constructor({ spread, serializers }: ThreadsJsTerms, unreadable: (cause: unknown) => void) {
+    this.serializers = serializers ?? loadedSerializers?.() ?? registeredSerializers;
     this.spread = spread;
     this.unreadable = unreadable;
   }

@@ -1,8 +1,8 @@
 import type { SchedulerLike } from 'rxjs';
 import { threadsJsValues } from '#inline';
 import { clockOrigin, warnOfLowerLimit } from '#platform';
-import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
+import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
 import { pack } from '../../../base/serialization/pack-values.js';
 import { isPacked } from '../../../base/serialization/value-format.js';
 import { ValueWriter } from '../../../base/serialization/value-writer.js';
@@ -14,6 +14,7 @@ import {
   createLeaseBlock,
   type LeaseBlock,
   markAborted,
+  markCredit,
   type RunningLease,
   runningLeases,
   tagOf,
@@ -42,6 +43,8 @@ export interface ThreadLinkConfig extends Instructions {
   readonly startTimeout: number;
   readonly clock: SchedulerLike;
   readonly lingering?: LingeringThreads | undefined;
+  /** For workers of threads.js. Default: those that the program has registered. */
+  readonly serializers?: Serializers | undefined;
   /** Default: threads. */
   readonly openCarrier?: OpenCarrier | undefined;
 }
@@ -67,15 +70,15 @@ class ThreadLink implements Link {
   private readonly events: LinkEvents;
   /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
   private lastRunning: readonly RunningLease[] | undefined;
-  private readonly spread: boolean | undefined;
+  private readonly config: ThreadLinkConfig;
   /** Only for a worker of threads.js. */
   private threadsJs: ThreadsJsValues | undefined;
 
   constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter) {
-    const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
+    const { source, thread, startTimeout, clock, lingering, openCarrier, serializers, ...instructions } = config;
     this.id = id;
     this.events = events;
-    this.spread = config.spread;
+    this.config = config;
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
     this.writer = writer;
@@ -109,8 +112,9 @@ class ThreadLink implements Link {
 
   send(frame: DownFrame, transfer?: TransferList): void {
     if (this.handle.isGone) return;
-    if (frame.type === 'abort') this.markAborted(frame.leases);
-    else if (frame.type === 'stop' && frame.abort) this.markAborted();
+    if (frame.type === 'abort') this.mark((block) => markAborted(block, frame.leases));
+    else if (frame.type === 'stop' && frame.abort) this.mark(markAborted);
+    else if (frame.type === 'credit') this.mark((block) => markCredit(block, frame.lease, frame.until));
     const isRevocable = frame.type === 'tasks' && !transfer;
     this.handle.post(
       packDown(this.threadsJs?.down(frame) ?? frame, this.writer, transfer),
@@ -146,9 +150,9 @@ class ThreadLink implements Link {
     return this.handle.profile(ms);
   }
 
-  private markAborted(leases?: readonly LeaseId[]): void {
-    if (this.leaseFile) this.leaseFile.abort(leases);
-    else markAborted(this.block, leases);
+  private mark(write: (block: LeaseBlock | undefined) => void): void {
+    if (this.leaseFile) this.leaseFile.mark(write);
+    else write(this.block);
   }
 
   private report(frames: readonly UpFrame[] = []): void {
@@ -165,7 +169,7 @@ class ThreadLink implements Link {
     }
     if (frame.type === 'ready' && !this.handle.ready(frame.ignoresAbort)) return;
     if (frame.type === 'ready' && frame.isThreadsJs)
-      this.threadsJs = threadsJsValues(this.spread, (cause) => this.handle.unreadable(cause));
+      this.threadsJs = threadsJsValues(this.config, (cause) => this.handle.unreadable(cause));
     if (frame.type === 'stopped') this.handle.leaving();
     this.events.frame(frame);
   }

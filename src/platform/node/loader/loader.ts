@@ -11,6 +11,7 @@ import { foreignSolver } from '../../../base/interop/foreign-solver.js';
 import type { Envelope } from '../../thread-notices.js';
 import { toBytes } from '../process/frame-bytes.js';
 import { UP } from '../process/pipe-descriptors.js';
+import { attempt } from '../start/flag-paths.js';
 import { callsExpose, importsHelper, mustBeMain, textOf } from './file-text.js';
 import { findKind } from './find-kind.js';
 import { FILE, LOADER, type Loader } from './loader-mark.js';
@@ -37,6 +38,11 @@ async function load(offer: Loader['offer']): Promise<unknown> {
   loader.offer = offer;
   if (url.protocol !== 'file:') return import(url.href);
   const path = fileURLToPath(url);
+  const require = createRequire(url);
+  if (/\.tsx?$/.test(path) && !require.extensions['.ts'] && callsExpose(text)) {
+    const module = withTsNode(require, path);
+    if (module) return module;
+  }
   if (mustBeMain(text, isAnnounced)) {
     process.argv[1] = path;
     // With `--import`, as in each worker process, `runMain` begins later. An import that comes first is no main module.
@@ -48,10 +54,22 @@ async function load(offer: Loader['offer']): Promise<unknown> {
     return await import(url.href);
   } catch (error) {
     // Compilers such as ts-node/register teach only `require` their extensions.
-    const require = createRequire(url);
     const isUnknown = (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_UNKNOWN_FILE_EXTENSION';
     if (!isUnknown || path.endsWith('.js') || !require.extensions[extname(path)]) throw error;
     return { default: require(path) };
+  }
+}
+
+/** Loads a file as `Worker` of threads.js does. Undefined if ts-node is not installed, or the file is an ES module. */
+function withTsNode(require: NodeJS.Require, path: string): object | undefined {
+  const register = attempt(() => require.resolve('ts-node/register/transpile-only'));
+  if (!register) return undefined;
+  require(register);
+  try {
+    return { default: require(path) };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ERR_REQUIRE_ESM') throw error;
+    return undefined;
   }
 }
 

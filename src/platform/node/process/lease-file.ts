@@ -1,16 +1,12 @@
 import { closeSync, readSync, writeSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import type { LeaseId } from '../../../base/contract/task.js';
 import {
-  ABORTED,
   CELLS,
   type LeaseBlock,
   type LeaseFile,
   lengthOfBlock,
-  markAborted,
   type RunningLease,
   runningLeases,
-  tagOf,
 } from '../../../base/wire/shared-lease-state.js';
 import {
   OUTBOX_BYTES,
@@ -21,17 +17,17 @@ import {
 } from '../../../base/wire/shared-memory.js';
 import { openUnnamedFile } from './open-unnamed-file.js';
 
-/** Time between two looks at the aborted leases, in ms: a look takes a microsecond. */
+/** Time between two looks at the marks of the link, in ms: a look takes a microsecond. */
 const LOOK_MS = 0.05;
 
 /**
- * A copy of the file that stands for shared memory. It holds the aborted leases, the lease block, the cells and the
+ * A copy of the file that stands for shared memory. It holds the marks of the link, the lease block, the cells and the
  * outbox. What the worker changes before each task is adjacent, so that one write does for it.
  */
 class FileCopy {
   readonly block: LeaseBlock;
   readonly outbox: Uint8Array;
-  protected readonly aborted: LeaseBlock;
+  protected readonly marked: LeaseBlock;
   protected readonly cells: Int32Array;
   protected readonly bytes: Uint8Array;
   /** Where the cells of the link begin. */
@@ -42,7 +38,7 @@ class FileCopy {
     const length = lengthOfBlock(places);
     const buffer = new ArrayBuffer(4 * (2 * length + SHARED_CELLS) + OUTBOX_BYTES);
     this.bytes = new Uint8Array(buffer);
-    this.aborted = new Int32Array(buffer, 0, length);
+    this.marked = new Int32Array(buffer, 0, length);
     this.block = new Int32Array(buffer, 4 * length, length);
     this.cells = new Int32Array(buffer, 8 * length, SHARED_CELLS);
     this.outbox = new Uint8Array(buffer, buffer.byteLength - OUTBOX_BYTES);
@@ -95,13 +91,13 @@ export class WorkerLeaseFile extends FileCopy implements LeaseFile {
     this.write(this.block.byteOffset, this.endOfWorkerCells - this.block.byteOffset);
   }
 
-  isAborted(place: number, lease: LeaseId): boolean {
+  marks(): LeaseBlock {
     const now = performance.now();
     if (now - this.lookedAt >= LOOK_MS) {
       this.lookedAt = now;
-      this.read(0, this.aborted.byteLength);
+      this.read(0, this.marked.byteLength);
     }
-    return this.aborted[place * CELLS + ABORTED] === tagOf(lease);
+    return this.marked;
   }
 }
 
@@ -131,12 +127,12 @@ export class LinkLeaseFile extends FileCopy implements SharedMemory {
     return runningLeases(this.block) as RunningLease[];
   }
 
-  abort(leases?: readonly LeaseId[]): void {
-    const { aborted, block } = this;
+  mark(write: (block: LeaseBlock) => void): void {
+    const { marked, block } = this;
     this.read(block.byteOffset, block.byteLength);
-    for (let at = 0; at < block.length; at += CELLS) aborted[at] = block[at] as number;
-    markAborted(aborted, leases);
-    this.write(0, aborted.byteLength);
+    for (let at = 0; at < block.length; at += CELLS) marked[at] = block[at] as number;
+    write(marked);
+    this.write(0, marked.byteLength);
   }
 
   /** Reads the file once more. The copy stays. */
