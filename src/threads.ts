@@ -7,9 +7,8 @@
  * @group Reference
  */
 
-import { earlierListeners } from './addons/threads/earlier-listeners.js';
-import { dropThreadsJsListeners } from './base/interop/threads-js-listeners.js';
-
+// biome-ignore-start assist/source/organizeImports: this module must be the one that loads threads.js
+export { registerSerializer } from './addons/threads/register-serializer.js';
 /** @hidden threads.js documents these. */
 export {
   BlobWorker,
@@ -29,6 +28,4 @@ export {
 } from 'threads';
 export { Pool, type PoolConstructor } from './addons/threads/pool.js';
 export { type PoolEvent, PoolEventType, type PoolOptions, type QueuedTask } from './addons/threads/pool-types.js';
-export { registerSerializer } from './addons/threads/register-serializer.js';
-
-dropThreadsJsListeners(earlierListeners);
+// biome-ignore-end assist/source/organizeImports: see above

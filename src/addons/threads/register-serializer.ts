@@ -1,6 +1,11 @@
+// biome-ignore-all assist/source/organizeImports: the listeners are noted before threads.js is loaded
+import { earlierListeners } from './earlier-listeners.js';
 // @ts-expect-error: threads.js has types only for `require`. The declarations of the build are CommonJS, so they find them.
 import { registerSerializer as register, type SerializerImplementation } from 'threads';
+import { dropThreadsJsListeners } from '../../base/interop/threads-js-listeners.js';
 import { addSerializer } from '../../base/interop/threads-js-serializers.js';
+
+dropThreadsJsListeners(earlierListeners);
 
 /**
  * Registers a serializer on the main thread, as `registerSerializer` of threads.js does: for `spawn`, and for all pools
