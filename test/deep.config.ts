@@ -14,18 +14,21 @@ export default defineConfig({
   root: ROOT,
   resolve: { alias },
   test: {
-    ...tier('deep', { setup: 'test/support/nats/download.ts' }),
+    ...tier('deep', { setup: 'test/support/nats/download.ts', stuckMinutes: 20 }),
     testTimeout: 120_000,
     hookTimeout: 120_000,
     // The explorer computes while the other tests wait for servers and time limits.
     maxWorkers: 3,
     env: { NODE_EXTRA_CA_CERTS: '' },
+    // To load the sources again for each file would take a sixth of the time.
+    isolate: false,
     projects: [
       fullSize('explorer'),
       onServer('nats', CACHED, 'test/{nats,contract}/**/*.test.ts'),
       onServer('nats-newest', CACHED_NEWEST, 'test/nats/faults/*.test.ts'),
       { extends: true, test: { name: 'chaos', include: ['test/chaos/*.test.ts'] } },
       fullSize('properties'),
+      fullSize('isolated'),
     ],
   },
 });

@@ -42,7 +42,7 @@ const SIZED = filesWith(/\/(property-runs|fleet\/promises)\.js'/);
 export const LARGE_WORLDS = 'test/model/explorer-large.test.ts';
 
 /** A project for the deep tier: all properties and the explorer at full size, or larger if `PROPERTY_RUNS` says so. */
-export function fullSize(name: 'explorer' | 'properties'): TestProjectInlineConfiguration {
+export function fullSize(name: 'explorer' | 'properties' | 'isolated'): TestProjectInlineConfiguration {
   const { PROPERTY_RUNS = '1' } = process.env;
   const explorer = [LARGE_WORLDS, 'test/model/explorer.test.ts'];
   return {
@@ -54,7 +54,11 @@ export function fullSize(name: 'explorer' | 'properties'): TestProjectInlineConf
       // The explorer throws most of its copies away at once.
       ...(name === 'explorer'
         ? { include: explorer, execArgv: ['--max-semi-space-size=64'] }
-        : { include: SIZED, exclude: explorer }),
+        : {
+            include: SIZED.filter((file) => NEED_OWN_PROCESS.includes(file) === (name === 'isolated')),
+            exclude: explorer,
+            isolate: name === 'isolated',
+          }),
     },
   };
 }

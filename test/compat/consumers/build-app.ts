@@ -4,16 +4,17 @@ import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { ROOT } from '../../support/programs.js';
-import { userEnvironment } from '../package/user-environment.js';
+import { npmEnvironment, userEnvironment } from '../package/user-environment.js';
 
 export const EXAMPLES: string = join(ROOT, 'test/compat/bundlers');
 const TOOLS = fileURLToPath(new URL('./node_modules/', import.meta.url));
 
 /** Where the commands of the examples are: Vite and esbuild are among the packages of the repository. */
 const commands = [`${TOOLS}.bin`, `${TOOLS}@oven/bun-linux-x64/bin`, join(ROOT, 'node_modules/.bin')];
-const env = { ...userEnvironment(), PATH: [...commands, process.env.PATH].join(delimiter), NO_COLOR: '1' };
+const settings = { PATH: [...commands, process.env.PATH].join(delimiter), NO_COLOR: '1' };
 
 export async function run(command: string, args: readonly string[], cwd: string): Promise<string> {
+  const env = { ...(args[0] === 'install' ? npmEnvironment() : userEnvironment()), ...settings };
   try {
     return (await promisify(execFile)(command, args, { cwd, env })).stdout.trim();
   } catch (error) {

@@ -10,8 +10,8 @@ export const SUITE = fileURLToPath(new URL('./suite/', import.meta.url));
 /** The suite imports it with this path, here and where it is installed. */
 const CELLS = 'fixtures/shared-cells.mjs';
 
-/** A process that is silent for so long hangs: each promise has less time. */
-const SILENCE_MS = 60_000;
+/** A process that is silent for so long hangs. A promise that waits for other programs has no other limit. */
+const SILENCE_MS = 180_000;
 
 /** What run.mjs of the suite prints for each promise. */
 interface Report {

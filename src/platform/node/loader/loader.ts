@@ -119,6 +119,8 @@ async function start(): Promise<void> {
 // As an uncaught error, which no listener for rejections that the file has added can swallow.
 start().catch((error: unknown) =>
   process.nextTick(() => {
-    throw error;
+    // Deno's `import()` reports a syntax error as a `TypeError`.
+    const [, syntax] = (error instanceof TypeError && /^SyntaxError: (.*)/s.exec(error.message)) || [];
+    throw syntax ? new SyntaxError(syntax) : error;
   }),
 );

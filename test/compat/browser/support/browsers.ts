@@ -12,6 +12,17 @@ const CHROMIUM_FLAGS = [
   '--disable-sync',
 ];
 
+/**
+ * Each window of Chromium 156 renders the popups of its address bar, which takes a fifth of the time of these tests.
+ * This flag replaces that of Playwright, so the others are from its list.
+ */
+const WITHOUT_FEATURES = `--disable-features=${[
+  'WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton,PreloadTopChromeWebUI',
+  'AimEnabled,AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,DialMediaRouteProvider,HttpsUpgrades',
+  'GlobalMediaControls,LensOverlay,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints,PaintHolding,Translate',
+  'ThirdPartyStoragePartitioning,BlockOriginHeaderModificationOnRedirect,AvoidCorsURLLoaderRestartOnRedirect',
+]}`;
+
 /** A name that leads here, from which nothing is a secure context. */
 export const INSECURE_HOST = 'insecure.test';
 
@@ -22,7 +33,7 @@ export function startBrowser(name: BrowserName): Promise<Browser> {
   const executablePath = findBrowser(name);
   if (!executablePath) throw new Error(withoutBrowser(name));
   if (name === 'chromium') {
-    const args = [...CHROMIUM_FLAGS, `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1`];
+    const args = [...CHROMIUM_FLAGS, WITHOUT_FEATURES, `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1`];
     return chromium.launch({ executablePath, args });
   }
   // With this channel Playwright drives an ordinary Firefox, not one of its own.
