@@ -38,7 +38,12 @@ const NAME_THE_WORKER = `const importedByWorkers = "../worker.js";
 if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ importedByWorkers, import.meta.url);`;
 
 /** No chunk has side effects, so a user's bundler would warn of an import without names. */
-const NO_BARE_IMPORTS = { name: 'no-bare-imports', renderChunk: (code) => code.replace(/^import "\.[^"]+";\n/gm, '') };
+const NO_BARE_IMPORTS = {
+  name: 'no-bare-imports',
+  generateBundle(_, bundle) {
+    for (const chunk of Object.values(bundle)) chunk.code &&= chunk.code.replace(/^import "\.[^"]+";\n/gm, '');
+  },
+};
 
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />';
 
