@@ -18,7 +18,6 @@ export {
 } from './addons/nats/nats-errors.js';
 export { natsPool } from './addons/nats/nats-pool.js';
 export { openNatsPool } from './addons/nats/open-nats-pool.js';
-export type { Hosts, HostsOf } from './addons/nats/options/hosts-of.js';
 export type {
   ControllerOptions,
   NatsConnect,
@@ -28,5 +27,6 @@ export type {
   WhenLeft,
 } from './addons/nats/options/nats-options.js';
 export type { SharedLimits } from './addons/nats/options/shared-limits.js';
+export type { Hosts, HostsOf } from './addons/nats/options/typed-host-name.js';
 export { serveWorkers } from './addons/nats/serve-workers.js';
 export type { HostPhase, HostStatus } from './base/contract/pool-status.js';

@@ -5,8 +5,8 @@ import { connectorOf } from './connector-of.js';
 import { openRemotePool } from './controller/remote-crew.js';
 import { DurableRun } from './durable/durable-run.js';
 import { type CheckedRun, checkNatsPool } from './options/check-nats-options.js';
-import type { Hosts } from './options/hosts-of.js';
 import type { NatsPoolOptions } from './options/nats-options.js';
+import type { Hosts } from './options/typed-host-name.js';
 import { checkSerializer } from './protocol/check-serializer.js';
 
 /**

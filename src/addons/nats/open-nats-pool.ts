@@ -2,8 +2,8 @@ import { checkTaskOptions, Pool, streams } from '../../pool/extension.js';
 import { connectorOf } from './connector-of.js';
 import { openRemotePool } from './controller/remote-crew.js';
 import { checkOpenNatsPool } from './options/check-nats-options.js';
-import type { Hosts } from './options/hosts-of.js';
 import type { OpenNatsPoolOptions } from './options/nats-options.js';
+import type { Hosts } from './options/typed-host-name.js';
 import { checkSerializer } from './protocol/check-serializer.js';
 
 /**

@@ -1,7 +1,7 @@
 import { finished, type Readable, type Writable } from 'node:stream';
 import type { Ticket } from '../../../base/contract/pause.js';
-import { Backlog } from './backlog.js';
 import { Claim, MOST_CARRIED } from './claim.js';
+import { UnwrittenResults } from './unwritten-results.js';
 
 /** A stream that is not ended, such as standard output, has no event for an empty buffer. It is asked this often. */
 const POLL_MS = 10;
@@ -16,7 +16,7 @@ const passesOn = (stream: Writable): boolean =>
 
 /** Returns a function that takes the ticket of each result that was just written to `stream`, and releases it in time. */
 export function followPipe(source: Readable, stream: Writable): (ticket: Ticket, result: unknown) => void {
-  const backlog = new Backlog();
+  const backlog = new UnwrittenResults();
   const isChain = passesOn(stream);
   afterWritten(source, stream, new Claim((isDone) => backlog.end(isDone)));
   return (ticket, result) => {

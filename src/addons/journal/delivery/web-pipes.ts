@@ -1,6 +1,6 @@
 import type { HoldingIterator } from '../../../base/interop/held.js';
-import { Backlog } from './backlog.js';
 import { MOST_CARRIED } from './claim.js';
+import { UnwrittenResults } from './unwritten-results.js';
 
 type Options = Parameters<ReadableStream['pipeTo']>[1];
 
@@ -14,7 +14,7 @@ export function followWebPipes(source: ReadableStream, results: HoldingIterator)
   async function pipe(
     to: WritableStream,
     options: Options,
-    backlog: Backlog,
+    backlog: UnwrittenResults,
     lag: number,
     closing?: () => void,
   ): Promise<void> {
@@ -46,12 +46,12 @@ export function followWebPipes(source: ReadableStream, results: HoldingIterator)
   }
 
   source.pipeTo = (to, options) =>
-    canPipe(to) ? pipe(to, options, new Backlog(), 0) : pipeTo.call(source, to, options);
+    canPipe(to) ? pipe(to, options, new UnwrittenResults(), 0) : pipeTo.call(source, to, options);
   source.pipeThrough = ((pair: TransformStream, options: Options) => {
     if (!canPipe(pair?.writable) || !(pair.readable instanceof ReadableStream) || pair.readable.locked)
       return pipeThrough.call(source, pair, options);
     // It does not tell which result a chunk is made of, and may keep any.
-    const backlog = new Backlog();
+    const backlog = new UnwrittenResults();
     const written = new Promise<void>((resolve) => {
       pipe(pair.writable, options, backlog, MOST_CARRIED, resolve).catch(() => backlog.end(false));
     });
@@ -64,7 +64,7 @@ export function followWebPipes(source: ReadableStream, results: HoldingIterator)
  *
  * @param written - resolves after the last write, while `source` is still open
  */
-function tailOf(source: ReadableStream, backlog: Backlog, written: Promise<void>): ReadableStream {
+function tailOf(source: ReadableStream, backlog: UnwrittenResults, written: Promise<void>): ReadableStream {
   let reader: ReadableStreamDefaultReader | undefined;
   let isPiped = false;
   // Somebody reads `source` itself, and will never say when that is done.

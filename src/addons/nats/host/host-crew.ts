@@ -28,7 +28,7 @@ import {
 } from '../../../pool/extension.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
 import type { Joined } from '../protocol/messages.js';
-import { DoubtedAnswers } from './doubted-answers.js';
+import { FailuresAtSignal } from './failures-at-signal.js';
 import { newHostWorker } from './host-model.js';
 import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';
 import { TaskRelay } from './task-relay.js';
@@ -53,7 +53,7 @@ export class HostCrew implements CrewEvents {
   readonly membership: PoolMembership = new PoolMembership();
   readonly logs$: Subject<LogLine> = new Subject();
   readonly counts = { done: 0, failed: 0, redelivered: 0, busyMs: 0, lostWorkers: 0 };
-  readonly answers: DoubtedAnswers = new DoubtedAnswers((...answer) => this.take(...answer));
+  readonly answers: FailuresAtSignal = new FailuresAtSignal((...answer) => this.take(...answer));
   /** A worker has been ready. */
   isReady = false;
   /** No worker can be started at present. */

@@ -10,13 +10,13 @@ interface Held {
 }
 
 /** Holds an answer with failures until it is known whether a signal has come with it. Later frames of its worker wait. */
-export class DoubtedAnswers {
+export class FailuresAtSignal {
   /** Set while the host listens for signals. */
   doubt: Observer['doubt'];
   private readonly held = new Map<WorkerId, Held[]>();
   private readonly pass: (id: WorkerId, frame: UpFrame, isInterrupted: boolean) => void;
 
-  constructor(pass: DoubtedAnswers['pass']) {
+  constructor(pass: FailuresAtSignal['pass']) {
     this.pass = pass;
   }
 
@@ -25,7 +25,9 @@ export class DoubtedAnswers {
     const isInDoubt = typeof failed === 'number';
     if (!isInDoubt && !this.held.has(id)) return this.pass(id, frame, false);
     const entry: Held = { frame, isInterrupted: isInDoubt ? undefined : false };
-    this.held.set(id, [...(this.held.get(id) ?? []), entry]);
+    const frames = this.held.get(id) ?? [];
+    frames.push(entry);
+    this.held.set(id, frames);
     if (!isInDoubt || frame.type !== 'outcomes') return;
     this.doubt?.(
       new Error('a task has failed', { cause: decodeError(frame.values[failed] as EncodedError) }),

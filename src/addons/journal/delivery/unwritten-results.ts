@@ -2,7 +2,7 @@ import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { Ticket } from '../../../base/contract/pause.js';
 
 /** The tickets of results that a stream was given, and may not have written yet. */
-export class Backlog {
+export class UnwrittenResults {
   private readonly entries = new ArrayQueue<{ readonly ticket: Ticket | undefined; readonly mark: number }>();
   private count = 0;
   private isOver = false;
