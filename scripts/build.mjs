@@ -1,4 +1,4 @@
-// The build: `npm run build`. Each object below is a configuration of Rolldown. docs/internals/decisions.md has the reasons: 20 and 32.
+// The build: `npm run build`. Each object below is a configuration of Rolldown. docs/internals/decisions.md has the reasons: 20 and 35.
 import { readFileSync, rmSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { build } from 'rolldown';
@@ -6,7 +6,7 @@ import { dts } from 'rolldown-plugin-dts';
 import { commonJs } from './bundling/commonjs.mjs';
 import { includeExamples, typesForImport } from './bundling/declarations.mjs';
 import { licences } from './bundling/licences.mjs';
-import { builtinsWithoutImport, partsOfRxjs } from './bundling/quick-start.mjs';
+import { asciiOnly, builtinsWithoutImport, partsOfRxjs } from './bundling/quick-start.mjs';
 import { pageAsText } from './bundling/report-page.mjs';
 
 const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -26,7 +26,7 @@ const COMMON = {
   onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
 };
 /** `imports` in package.json leads bundlers to the optional packages, and Node to files that say what to install. */
-const NODE = { ...COMMON, platform: 'node', external: [...PEERS, '#opentelemetry', '#nats-client'] };
+const NODE = { ...COMMON, platform: 'node', external: [...PEERS, '#opentelemetry', /^#nats-/] };
 /** Chunks are as deep in the package as their sources, so `../../../package.json` is right in both. */
 const NODE_OUTPUT = { ...READABLE, dir: 'dist/node', chunkFileNames: 'chunks/[name].js' };
 
@@ -92,9 +92,11 @@ const PACKAGE = [
       'command/launcher': 'src/addons/command/exec/launcher.ts',
       'peers/opentelemetry': 'src/addons/monitor/otel/installed-api.ts',
       'peers/nats-client': 'src/addons/nats/client/installed-client.ts',
+      'peers/nats-jetstream': 'src/addons/nats/client/installed-jetstream.ts',
+      'peers/nats-kv': 'src/addons/nats/client/installed-kv.ts',
     },
     resolve: { alias: { 'cli-cursor': resolve('scripts/bundling/no-cursor.mjs') } },
-    plugins: [licences(), builtinsWithoutImport(), partsOfRxjs([licences()]), commonJs()],
+    plugins: [licences(), builtinsWithoutImport(), asciiOnly(), partsOfRxjs([licences()]), commonJs()],
     output: {
       ...NODE_OUTPUT,
       postFooter: ({ name }) => (name === 'pool' ? NAME_THE_WORKER : ''),
@@ -118,7 +120,7 @@ const PACKAGE = [
     input,
     external: ['./process/pool-pipe.js'],
     makeAbsoluteExternalsRelative: false,
-    plugins: [licences(), builtinsWithoutImport(), commonJs()],
+    plugins: [licences(), builtinsWithoutImport(), asciiOnly(), commonJs()],
     output: NODE_OUTPUT,
   })),
 
@@ -126,7 +128,7 @@ const PACKAGE = [
   {
     ...NODE,
     input: { loader: 'src/platform/node/loader/loader.ts' },
-    plugins: [licences(), builtinsWithoutImport()],
+    plugins: [licences(), builtinsWithoutImport(), asciiOnly()],
     output: NODE_OUTPUT,
   },
 
@@ -140,6 +142,12 @@ const PACKAGE = [
     plugins: [licences(), NO_BARE_IMPORTS],
     output: {
       ...READABLE,
+      // Shorter expressions. Names and lines stay.
+      minify: {
+        mangle: false,
+        compress: { target: 'es2022', keepNames: { function: true, class: true } },
+        codegen: { removeWhitespace: false },
+      },
       dir: 'dist/browser',
       chunkFileNames: 'chunks/[name].js',
       paths: { '#opentelemetry': '@opentelemetry/api' },

@@ -33,6 +33,7 @@ export {
   WorkerLostError,
 } from './base/errors/error-classes.js';
 export type { QueuedTask, QueuePolicy } from './base/queue-policy.js';
+export type { Serializer } from './base/serialization/serializer.js';
 export { drainOnSignals } from './pool/api/drain-on-signals.js';
 export { mapAsync } from './pool/api/map-async.js';
 export { openPool } from './pool/api/open-pool.js';

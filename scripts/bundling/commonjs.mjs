@@ -43,16 +43,18 @@ function editsOf(program, file) {
   const variables = program.body
     .filter(({ kind }) => kind === 'let')
     .flatMap(({ declarations }) => declarations.map(({ id }) => id.name));
-  const assignments = ({ specifiers, source }) =>
+  const fields = ({ specifiers, source }) =>
     specifiers.map(({ exported, local }) => {
       if (variables.includes(local.name)) refuse(`the export of ${local.name}, which may change`);
-      return `__exports.${exported.name} = ${source ? `${loading(source.value, file)}.` : ''}${local.name};`;
+      const value = `${source ? `${loading(source.value, file)}.` : ''}${local.name}`;
+      return value === exported.name ? value : `${exported.name}: ${value}`;
     });
   new Visitor({
     ImportDeclaration: (node) => edit(node, bindings(node, loading(node.source.value, file))),
     ImportExpression: (node) =>
       node.source.value && edit(node, `Promise.resolve().then(() => ${loading(node.source.value, file)})`),
-    ExportNamedDeclaration: (node) => (node.declaration ? refuse(node.type) : edit(node, assignments(node).join(''))),
+    ExportNamedDeclaration: (node) =>
+      node.declaration ? refuse(node.type) : edit(node, `Object.assign(__exports, {${fields(node)}});`),
     ExportAllDeclaration: (node) => refuse(node.type),
     ExportDefaultDeclaration: (node) => refuse(node.type),
     MetaProperty: (node) => node.meta.name === 'import' && edit(node, '__meta'),

@@ -1,4 +1,4 @@
-// Two plugins that shorten the start of a program: `npm run bench -- short`.
+// Plugins that shorten the start of a program: `npm run bench -- short`.
 import { writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join, posix, relative, resolve } from 'node:path';
@@ -14,6 +14,16 @@ export const builtinsWithoutImport = () => ({
       .filter(({ source }) => isBuiltin(source.value))
       .map((node) => [node.start, node.end, bindings(node, `globalThis.process.getBuiltinModule(${node.source.raw})`)]);
     return applyEdits(code, edits);
+  },
+});
+
+/** One character beyond ASCII makes V8 keep a whole file with two bytes for each, in every thread that loads it. */
+export const asciiOnly = () => ({
+  name: 'ascii only',
+  // After `renderChunk`, Rolldown would print the characters again.
+  generateBundle(_, bundle) {
+    const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    for (const chunk of Object.values(bundle)) chunk.code &&= chunk.code.replace(/[\x80-\uffff]/g, escaped);
   },
 });
 

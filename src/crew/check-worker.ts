@@ -4,7 +4,8 @@ import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { asGiven } from '../base/interop/pollution.js';
-import { callable, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
+import { isSerializer, type Serializer } from '../base/serialization/serializer.js';
+import { callable, need, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
 import type { InlineLinks } from './link/inline/inline-link.js';
 
 /** The checked `worker` option. */
@@ -31,11 +32,16 @@ export type CheckedWorker<T = unknown, R = unknown> =
 const WANTED =
   "a URL such as new URL('./solve.worker.js', import.meta.url), a function that makes a worker, or a solver";
 
+export const serializerRule: Rule<Serializer | undefined> = or(
+  need('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
+);
+
 /** Checks the hooks of a solver that runs on this thread. */
 export const checkHooks: Rule<object> = nested({
   setup: or(callable()),
   teardown: or(callable()),
   onBroadcast: or(callable()),
+  serializer: serializerRule,
 });
 
 /** Whether the function must be called with `new`. Bundlers generate functions that return workers, but no classes. */

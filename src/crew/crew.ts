@@ -4,6 +4,7 @@ import type { MemberState } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
 import type { LeaseId, WorkerId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
+import type { SerializerOffer } from '../base/wire/serializer-sample.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { Revoked } from '../base/wire/task-claims.js';
 import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/wire/worker-frames.js';
@@ -76,7 +77,7 @@ export interface CrewEvents {
   /** A worker that has joined is not started after all. */
   startCancelled(id: WorkerId): void;
   /** A worker has said which solvers it has. It gets no task before this returns. */
-  offered?(offer: SolverOffer | undefined, isThreadsJs?: boolean): void;
+  offered?(offer: SolverOffer | undefined, values: SerializerOffer): void;
   /** A worker sent a frame: `ready`, outcomes, returned tasks or `stopped`, in the order in which it sent them. */
   frame(id: WorkerId, frame: UpFrame): void;
   /** A worker has a new state as a member of the quorum. It is `stopped` or `lost` only once its thread is gone. */
@@ -356,7 +357,7 @@ export class Crew {
       if (warning) this.config.warn?.(warning);
       this.hasWarnedOfLimit ||= !!warning;
       if (frame.ignoresAbort) worker.aborted = new AbortedTasks();
-      this.events.offered?.(frame.offer, frame.isThreadsJs);
+      this.events.offered?.(frame.offer, frame);
       return this.ready(worker);
     }
     if (frame.type === 'outcomes') return this.answered(worker, frame);

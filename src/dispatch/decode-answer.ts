@@ -1,5 +1,8 @@
 import type { KeyAndPriority, LeaseId, Task } from '../base/contract/task.js';
+import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import { decodeWith } from '../base/serialization/serializer.js';
 import { decodeError, restMsOf } from '../base/wire/decode-error.js';
+import { encodeError } from '../base/wire/encode-error.js';
 import type { EncodedError, OutcomesFrame } from '../base/wire/worker-frames.js';
 import type { BrokenRule, Children, FailedAnswer, PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
@@ -87,4 +90,28 @@ export function decodeAnswer(
     at,
     host,
   };
+}
+
+/** Decodes the results and the child tasks of a frame. If the serializer throws, that task has failed. */
+export function decodeValues(frame: OutcomesFrame, serializer: PoolSerializer): OutcomesFrame {
+  const decode = (data: unknown): unknown => decodeWith(serializer, data);
+  const failed = new Set(frame.failed);
+  const children = new Map(frame.children);
+  // threads.js throws what its serializer has made of an error.
+  const thrown = (error: EncodedError): EncodedError =>
+    error.map((part, at) => (at === 0 && part.kind === 'value' ? { ...part, value: decode(part.value) } : part));
+  const values = frame.values.map((data, at) => {
+    try {
+      if (failed.has(at)) return serializer.isThreadsJs ? thrown(data as EncodedError) : data;
+      const born = children.get(at);
+      if (born) children.set(at, born.map(decode));
+      return decode(data);
+    } catch (error) {
+      failed.add(at);
+      children.delete(at);
+      return encodeError(error);
+    }
+  });
+  const positions = failed.size > 0 ? [...failed].sort((a, b) => a - b) : undefined;
+  return { ...frame, values, failed: positions, children: frame.children && [...children] };
 }

@@ -1,7 +1,9 @@
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
+import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
+import { decodeWith, encodeToKeep } from '../base/serialization/serializer.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
@@ -9,7 +11,7 @@ import type { Revoked } from '../base/wire/task-claims.js';
 import type { EncodedError, OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
 import type { Loss } from '../crew/link/link.js';
 import { DeadlineTimer } from './deadline-timer.js';
-import { type AnswerRules, decodeAnswer } from './decode-answer.js';
+import { type AnswerRules, decodeAnswer, decodeValues } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
 import { HeldWorkers } from './held-workers.js';
 import { type Loaded, LoadingPolicies } from './loading-policies.js';
@@ -39,6 +41,7 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   /** Reports a worker that should be replaced, with an error that a task had there. */
   sick?(worker: WorkerId, error: unknown): void;
   warn?(message: string): void;
+  readonly serializer?: PoolSerializer | undefined;
   /** Called if a policy cannot go on, or cannot be loaded. It must cancel all feeds. */
   failed?(error: unknown): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
@@ -50,6 +53,8 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
  * processes events strictly one after another.
  */
 export class Dispatcher {
+  /** Below this class, all values are encoded. A worker of threads.js brings a serializer, before it gets a task. */
+  serializer: PoolSerializer | undefined;
   private readonly feeds = new Map<number, FeedPorts>();
   private events: PlanEvent[] = [];
   private busy = false;
@@ -76,6 +81,7 @@ export class Dispatcher {
 
   constructor(config: DispatcherConfig) {
     this.config = config;
+    this.serializer = config.serializer;
     this.planner = new Planner(config);
     this.timeouts = new TimeoutMonitor(config, this);
     this.sender = new TaskSender(config, this.timeouts, this);
@@ -108,10 +114,10 @@ export class Dispatcher {
     return hasLeases(this.state);
   }
 
-  /** Returns what travels to the worker. @throws what the option `payload` throws */
+  /** Returns what travels to the worker. @throws what the options `payload` and `serializer` throw */
   payloadOf({ feed, value }: Task): unknown {
     const payload = this.feeds.get(feed)?.payload;
-    return payload ? payload(value) : value;
+    return encodeToKeep(this.serializer, payload ? payload(value) : value);
   }
 
   open(config: FeedConfig, ports: FeedPorts): void {
@@ -264,32 +270,50 @@ export class Dispatcher {
       if (retries.size > 0) this.config.watch?.windowRetried(worker, [...retries.keys()], thrown);
       this.apply({ type: 'window-failed', worker, first, ranMs: frame.ranMs, retries });
     } else if (ledger) {
-      const host = frame.failed && this.config.watch?.hostOf?.(worker);
-      this.apply(decodeAnswer(ledger, frame, this.rules, this.now(), host));
+      const decoded = this.serializer ? decodeValues(frame, this.serializer) : frame;
+      const host = decoded.failed && this.config.watch?.hostOf?.(worker);
+      this.apply(decodeAnswer(ledger, decoded, this.rules, this.now(), host));
     }
   }
 
-  /** Delivers partial results. They do not settle their tasks, unless the sink refuses one. */
+  /** Delivers partial results. They do not settle their tasks, unless the serializer or the sink refuses one. */
   parts(worker: WorkerId, { runs }: PartsFrame): void {
     const at = this.now();
-    if (!this.rules.refusal) return this.apply({ type: 'parts', worker, runs, at });
+    if (!this.rules.refusal && !this.serializer) return this.apply({ type: 'parts', worker, runs, at });
     this.together(() => {
       for (const [lease, from, values] of runs) {
         const task = taskOf(this.state.workers.get(worker), lease);
         if (!task) continue;
+        const taken: unknown[] = [];
         let error: Error | undefined;
-        let count = 0;
-        for (; count < values.length; count++) {
-          error = this.refusal(task, values[count], undefined, true);
-          if (error) break;
+        try {
+          for (const data of values) {
+            const value = decodeWith(this.serializer, data);
+            this.feeds.get(task.feed)?.check?.(task, value, undefined, true);
+            taken.push(value);
+          }
+        } catch (cause) {
+          error = taskError(task, cause);
         }
-        this.apply({ type: 'parts', worker, runs: [[lease, from, values.slice(0, count)]], at });
-        if (!error) continue;
-        // The solver is still at work. It is stopped as if its time were over.
-        const host = this.config.watch?.hostOf?.(worker);
-        const ranMs = at - task.leasedAt;
-        this.apply({ type: 'timed-out', worker, lease, error, retryAfterMs: undefined, ranMs, at, host });
+        this.apply({ type: 'parts', worker, runs: [[lease, from, taken]], at });
+        if (error) this.failRunning(worker, lease, task, error);
       }
+    });
+  }
+
+  /** Fails a task whose solver is still at work. It is stopped as if its time were over. */
+  private failRunning(worker: WorkerId, lease: LeaseId, task: Task, error: Error): void {
+    const at = this.now();
+    const host = this.config.watch?.hostOf?.(worker);
+    this.apply({
+      type: 'timed-out',
+      worker,
+      lease,
+      error,
+      retryAfterMs: undefined,
+      ranMs: at - task.leasedAt,
+      at,
+      host,
     });
   }
 
@@ -312,7 +336,13 @@ export class Dispatcher {
   progress(worker: WorkerId, { lease, value }: ProgressFrame): void {
     for (const each of leasesJoinedTo(this.state, worker, lease) ?? [lease]) {
       const task = taskOf(this.state.workers.get(worker), each);
-      if (task) this.callUserRule(task, (ports) => ports.progress?.(task, value));
+      if (!task) continue;
+      try {
+        const report = decodeWith(this.serializer, value);
+        this.callUserRule(task, (ports) => ports.progress?.(task, report));
+      } catch (cause) {
+        return this.failRunning(worker, each, task, taskError(task, cause));
+      }
     }
   }
 

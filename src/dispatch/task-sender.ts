@@ -23,6 +23,7 @@ export interface TaskSenderConfig {
 /** The part of the dispatcher that the sender uses. */
 interface SendTarget {
   readonly state: PlanView;
+  readonly serializer: unknown;
   apply(event: PlanEvent): void;
   record(note: PlanNote): void;
   payloadOf(task: Task): unknown;
@@ -54,7 +55,7 @@ export class TaskSender {
     frame.solver = ports?.solver;
     try {
       // A window may hold tasks of other streams.
-      if (ports?.payload || ledger.state.assigner)
+      if (ports?.payload || ledger.state.assigner || ledger.serializer)
         frame = { ...frame, values: tasks.map((task) => ledger.payloadOf(task)) };
       // A task that moves something travels alone.
       config.send(worker, frame, (tasks[0] as Task).moved);

@@ -131,9 +131,12 @@ export interface LocalPort {
 /** How one worker is started and reached. */
 export interface WorkerCarrier {
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread;
-  /** Opens the channel, before the thread starts. `remote` is the end that the thread gets. */
+  /**
+   * Opens the channel, before the thread starts. `remote` is the end that the thread gets. With `hasMore`, the frame has
+   * natives, and so has the next, which follows in this turn of the event loop.
+   */
   openChannel(
-    receive: (frame: unknown) => void,
+    receive: (frame: unknown, hasMore?: boolean) => void,
     unreadable: (error: unknown) => void,
   ): { readonly local: LocalPort; readonly remote: object };
   /** The link's side of the file that stands for shared memory; undefined for threads. */

@@ -1,9 +1,8 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
-export { checkHooks, checkWorker } from '../crew/check-worker.js';
+export { checkHooks, checkWorker, serializerRule } from '../crew/check-worker.js';
 export { Crew, type CrewConfig, type CrewEvents, type Outage } from '../crew/crew.js';
 export { inlineLinks } from '../crew/link/inline/inline-link.js';
 export { soon } from '../crew/link/inline/simulated-channel.js';
-export { ThreadsJsValues } from '../crew/link/inline/threads-js-values.js';
 export type { Link, LinkEvents, Loss, OpenLink } from '../crew/link/link.js';
 export { type Failure, failureOf, lossOf, startFailure } from '../crew/link/thread/thread-failure.js';
 export { windowLinks } from '../crew/link/window-link.js';
@@ -66,7 +65,7 @@ export { statusStream } from './status/status-stream.js';
 export { withText } from './status/status-text.js';
 export { eta, ThroughputMeter } from './status/throughput.js';
 export { DEFAULT_BYTES } from './streams/byte-limit.js';
-export { type Destination, sourceFor, streamFrom, streamOf } from './streams/feed-request.js';
+export { type Destination, SOURCE, sourceFor, streamFrom, streamOf } from './streams/feed-request.js';
 export { streams } from './streams/result-streams.js';
 export type { KeptResults, KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
 export { assemblePool } from './topology.js';

@@ -11,8 +11,8 @@ import {
   warnOnce,
 } from '#platform';
 import { argumentsOf } from '../base/interop/foreign-solver.js';
-import type { Serializers } from '../base/interop/threads-js-serializers.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
+import { sampleOf } from '../base/wire/serializer-sample.js';
 import { Crew, type CrewEvents } from '../crew/crew.js';
 import type { OpenLink } from '../crew/link/link.js';
 import { threadLinks } from '../crew/link/thread/thread-link.js';
@@ -23,31 +23,31 @@ import { refusal } from '../platform/option-rules.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 import { checkWindowLimits } from './options/window-option-rules.js';
 
-/** See `ThreadLinkConfig` for `serializers`. */
-type LinkOptions = CheckedPoolOptions & { readonly serializers?: Serializers };
-
 /**
  * Returns the function that starts the workers of a pool. Each pool needs its own.
  *
  * @throws OptionError: `setupData` cannot be cloned, so no worker could receive it, or `window` contradicts another option.
  */
-export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: LinkOptions): OpenLink {
+export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
   const open = linksTo(worker, options);
   if (!options.window) return open;
   checkWindowLimits(options, options.window.size);
   return windowLinks(open);
 }
 
-function linksTo<T, R>(worker: CheckedWorker<T, R>, options: LinkOptions): OpenLink {
-  const { concurrency, startTimeout, recycle, checkClones, spread } = options;
+function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
+  const { concurrency, startTimeout, recycle, checkClones, spread, serializer } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
   const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
-  const setupData = cloneOption('setupData', options.setupData, rules);
-  const linkConfig = { concurrency, setupData, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
+  const setupData = cloneOption('setupData', options.setupData, rules, serializer);
+  const sample = sampleOf(serializer, 'pool');
+  const linkConfig = { concurrency, setupData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
     const { faults, links = inlineLinks } = worker;
-    const module = spread ? { ...worker, solve: spreading(worker) } : worker;
+    // A bare function has no place to name the serializer.
+    const hooks = worker.isBare ? { serializer } : worker.hooks;
+    const module = { ...worker, hooks, solve: spread ? spreading(worker) : worker.solve };
     const open = links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
     return Object.assign(open, { logs: undefined });
   }
@@ -56,7 +56,7 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: LinkOptions): OpenL
   const open = threadLinks({
     ...linkConfig,
     spread,
-    serializers: options.serializers,
+    patienceMs: Math.min(options.grace, options.stopTimeout),
     source: worker,
     thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
     startTimeout,

@@ -1,4 +1,5 @@
 import { filter, firstValueFrom, type Observable, Subject } from 'rxjs';
+import { registeredSerializer } from '#inline';
 import type { LogLine } from '../base/contract/log-line.js';
 import type { Observer } from '../base/contract/pool-observer.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
@@ -7,7 +8,9 @@ import type { SolverOffer } from '../base/contract/solver.js';
 import { OptionError, RearguardError } from '../base/errors/error-classes.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
+import type { Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
+import { type SerializerOffer, serializerMisfit } from '../base/wire/serializer-sample.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import { takesTasks } from '../quorum/pool-phase.js';
 import { Shutdown } from '../quorum/shutdown.js';
@@ -53,6 +56,8 @@ export interface CoreConfig
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;
   readonly window?: CrewLimits['window'];
+  readonly serializer?: Serializer | undefined;
+  readonly spread?: boolean | undefined;
   readonly outageTimeout: number;
   /** Maximum number of `run()` calls that wait. */
   readonly maxQueue: number;
@@ -257,7 +262,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   broadcast(message: unknown): void {
-    this.stages.crew.broadcast(cloneOption('message', message, this.cloneRules));
+    this.stages.crew.broadcast(cloneOption('message', message, this.cloneRules, this.config.serializer));
   }
 
   async profile(ms: number, worker: number | undefined): Promise<string> {
@@ -298,9 +303,11 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   /** Learns the solvers from the first worker, and refuses the streams and calls so far that ask for another one. */
-  offered(offer: SolverOffer | undefined): void {
-    const misfit = this.stages.addons.misfit(offer);
+  offered(offer: SolverOffer | undefined, values: SerializerOffer): void {
+    const { config, stages } = this;
+    const misfit = stages.addons.misfit(offer) ?? serializerMisfit(config.serializer, values);
     if (misfit) return this.failAll(misfit);
+    if (values.isThreadsJs) stages.dispatcher.serializer ??= registeredSerializer(config.spread);
     const known = this.solverNames;
     // A host that joins later may have a newer worker file.
     this.solverNames = [...new Set([...(known ?? []), ...(typeof offer === 'object' ? offer : [])])];

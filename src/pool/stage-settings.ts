@@ -11,19 +11,21 @@ import type { PoolCrew } from './pool-types.js';
 
 /** What the options say to the engine. `isLocal`: the workers are on this machine. */
 export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike, isLocal: boolean): CoreConfig {
-  const { concurrency, queueCapacity, queueBytes, startTimeout, stopTimeout, checkClones } = options;
+  const { concurrency, queueCapacity, queueBytes, startTimeout, stopTimeout, checkClones, serializer } = options;
   const capacity = capacityOf(options);
   const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
   return {
     concurrency,
     window: options.window,
+    serializer,
+    spread: options.spread,
     outageTimeout: options.outageTimeout,
     capacity,
     queueBytes,
     maxUnsettled: queueCapacity + capacity,
     maxQueue: asGiven(options).maxQueue ?? Number.POSITIVE_INFINITY,
     remote: isLocal ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine',
-    patience: { startTimeout, stopTimeout, checkClones, eventLoop },
+    patience: { startTimeout, stopTimeout, checkClones, serializer, eventLoop },
     now: () => clock.now(),
     later: (work) => void clock.schedule(work),
     after: (ms, work) => clock.schedule(work, ms),
@@ -42,6 +44,7 @@ export function dispatcherSettings(
     afterTasks: options.recycle.afterTasks,
     canSeeRunning: typeof SharedArrayBuffer !== 'undefined',
     canMove: isLocal && options.isolation !== 'process',
+    ownsWorkers: isLocal && clock === wallClock,
     isRemote: !isLocal,
     hasLabels: !isLocal,
     clock,

@@ -4,6 +4,7 @@ import type { WorkerId } from '../base/contract/task.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
 import { SpawnError } from '../base/errors/error-classes.js';
 import { decodeError } from '../base/wire/decode-error.js';
+import type { SerializerOffer } from '../base/wire/serializer-sample.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { UpFrame } from '../base/wire/worker-frames.js';
 import type { CrewEvents, Outage } from '../crew/crew.js';
@@ -32,7 +33,7 @@ export interface WorkerEventsPool {
   readonly shutdown: Shutdown;
   /** Called when no task can run any more. */
   failAll(error: SpawnError): void;
-  offered(offer: SolverOffer | undefined): void;
+  offered(offer: SolverOffer | undefined, values: SerializerOffer): void;
   changed(): void;
 }
 
@@ -63,8 +64,8 @@ export class WorkerEvents implements CrewEvents {
     this.pool.changed();
   }
 
-  offered(offer: SolverOffer | undefined): void {
-    this.pool.offered(offer);
+  offered(offer: SolverOffer | undefined, values: SerializerOffer): void {
+    this.pool.offered(offer, values);
   }
 
   state(id: WorkerId, state: MemberState): void {

@@ -1,4 +1,5 @@
 import type { MakeTasks } from '../base/contract/thread-scheduler.js';
+import type { Serializer } from '../base/serialization/serializer.js';
 import { checkWorkerUrl, isClass, suggestFactory, suggestUrl } from '../crew/check-worker.js';
 import { reading, refusal } from '../platform/option-rules.js';
 
@@ -8,7 +9,7 @@ export type CheckedThread =
   /** `create` makes the worker. Its return value is not checked here. */
   | { readonly kind: 'factory'; readonly create: () => unknown }
   /** Runs on this thread. */
-  | { readonly kind: 'inline'; readonly tasks: MakeTasks<unknown, never> };
+  | { readonly kind: 'inline'; readonly tasks: MakeTasks<unknown, never>; readonly serializer: Serializer | undefined };
 
 const OPTION = 'fromThread.worker';
 const WANTED =
@@ -30,8 +31,8 @@ export function checkThread(worker: unknown, allowedProtocols: readonly string[]
     if (typeof worker !== 'object' || worker === null) throw refusal(OPTION, worker, WANTED);
     const url = checkWorkerUrl(OPTION, worker, allowedProtocols);
     if (url) return { kind: 'url', url };
-    const { tasks, solve, postMessage } = worker as Record<string, unknown>;
-    if (typeof tasks === 'function') return { kind: 'inline', tasks: tasks as MakeTasks<unknown, never> };
+    const { tasks, serializer, solve, postMessage } = worker as Record<string, unknown>;
+    if (typeof tasks === 'function') return { kind: 'inline', tasks, serializer } as CheckedThread;
     if (typeof solve === 'function') throw refusal(OPTION, worker, 'what exposeScheduler returned, not exposeSolver');
     throw refusal(
       OPTION,

@@ -1,8 +1,10 @@
 import type { MemberState } from '../base/contract/quorum.js';
-import type { Source, SourceSink, Stage } from '../base/contract/source.js';
-import { SourceError } from '../base/errors/error-classes.js';
+import type { Source, SourceSink, SourceStartOptions, Stage } from '../base/contract/source.js';
+import { OptionError, SourceError } from '../base/errors/error-classes.js';
+import { decodeWith, type Serializer } from '../base/serialization/serializer.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import type { SchedulerUpFrame } from '../base/wire/scheduler-frames.js';
+import { canRead } from '../base/wire/serializer-sample.js';
 import type { EncodedError } from '../base/wire/worker-frames.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../crew/link/scheduler-link.js';
 import { reportReleaseError } from './release-error.js';
@@ -17,6 +19,9 @@ import { reportReleaseError } from './release-error.js';
 export class ThreadSource<T> implements Source {
   dropped = 0;
   private readonly stage: Stage | undefined;
+  private readonly serializer: Serializer | undefined;
+  /** The thread does not have the serializer of the pool, so its tasks cannot be read. */
+  private isMisfit = false;
   private isDraining = false;
   private readonly sink: SourceSink<T>;
   private readonly thread: SchedulerThread;
@@ -26,11 +31,16 @@ export class ThreadSource<T> implements Source {
   private reported: MemberState = 'starting';
   private report: ((state: MemberState) => void) | undefined;
 
-  constructor(sink: SourceSink<T>, start: (events: SchedulerThreadEvents) => SchedulerThread, stage?: Stage) {
+  constructor(
+    sink: SourceSink<T>,
+    start: (events: SchedulerThreadEvents) => SchedulerThread,
+    { stage, serializer }: Partial<SourceStartOptions> = {},
+  ) {
     this.stage = stage;
+    this.serializer = serializer;
     this.sink = sink;
     this.thread = start({
-      frame: (frame) => this.receive(frame),
+      frame: (frame) => this.decode(frame),
       gone: (reason, cause) => this.gone(reason, cause),
     });
   }
@@ -71,6 +81,35 @@ export class ThreadSource<T> implements Source {
   private get state(): MemberState {
     if (this.phase === 'ready') return this.owed > 0 ? 'busy' : 'idle';
     return this.phase === 'leaving' ? 'stopping' : this.phase;
+  }
+
+  /** A task that cannot be decoded ends the scheduler, after the tasks before it. Those after it are dropped. */
+  private decode(frame: SchedulerUpFrame): void {
+    const { serializer } = this;
+    if (frame.type === 'ready' && !canRead(serializer, frame.sample, 'worker')) {
+      this.isMisfit = true;
+      const wanted = 'serializer must be the same in the pool and in exposeScheduler(tasks, { serializer })';
+      return this.fail(new OptionError('serializer', serializer, wanted));
+    }
+    if (frame.type !== 'tasks' || !(serializer || this.isMisfit)) return this.receive(frame);
+    if (this.isMisfit) return;
+    const values: unknown[] = [];
+    const flush = (): unknown => values.length > 0 && this.receive({ type: 'tasks', values: values.splice(0) });
+    for (const data of frame.values) {
+      try {
+        values.push(decodeWith(serializer, data));
+      } catch (error) {
+        flush();
+        this.fail(error);
+      }
+    }
+    flush();
+  }
+
+  private fail(error: unknown): void {
+    if (!this.isOpen && !this.isDraining) return;
+    this.close();
+    this.sink.fail(error);
   }
 
   private receive(frame: SchedulerUpFrame): void {

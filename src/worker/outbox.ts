@@ -2,6 +2,7 @@ import type { LeaseId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
 import { cloneError } from '../base/serialization/clone-error.js';
 import { toMove } from '../base/serialization/pack-values.js';
+import { encodeWith, type Serializer } from '../base/serialization/serializer.js';
 import { ValueWriter } from '../base/serialization/value-writer.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import {
@@ -22,7 +23,7 @@ import { ErrorSnapshot } from './error-snapshot.js';
 import { memoryGauge } from './memory-gauge.js';
 import type { RunningTask } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
-import { unwrapTransfer } from './transfer.js';
+import { unwrapTransfer, type Wrapped } from './transfer.js';
 
 /** Tasks shorter than this, in ms, are timed in groups, because a look at the clock would be much of their cost. */
 const TINY_MS = 0.01;
@@ -45,14 +46,21 @@ export class Outbox {
   /** Number of bytes that the link can see. */
   private published = 0;
   /** A getter of the value that is being written may call back. */
-  private isWriting = false;
+  isWriting = false;
   private readonly writer: ValueWriter;
   private readonly shared: SharedMemory | undefined;
   private readonly memory: () => MemoryUse | undefined;
   private readonly welcome: WorkerInit;
+  private readonly serializer: Serializer | undefined;
   private readonly env: Pick<ThreadEnv, 'post' | 'now'>;
 
-  constructor(welcome: WorkerInit, env: Pick<ThreadEnv, 'post' | 'now' | 'memory'>, shared: SharedMemory | undefined) {
+  constructor(
+    welcome: WorkerInit,
+    env: Pick<ThreadEnv, 'post' | 'now' | 'memory'>,
+    shared: SharedMemory | undefined,
+    serializer?: Serializer,
+  ) {
+    this.serializer = serializer;
     this.welcome = welcome;
     this.env = env;
     this.shared = shared;
@@ -69,7 +77,7 @@ export class Outbox {
     const wrapped = typeof result === 'object' ? unwrapTransfer(result) : undefined;
     const value = wrapped ? wrapped.value : result;
     try {
-      const moved = this.write(value, wrapped?.list);
+      const moved = this.write(value, wrapped);
       const isPlain = isInRow && !task.timed && !task.children && task.lease === this.nextLease;
       if (!isPlain || this.untimed + 1 >= this.group) return this.outcome(RESULT, task, moved);
       this.writer.byte(NEXT_RESULT);
@@ -100,9 +108,10 @@ export class Outbox {
    */
   part(lease: LeaseId, index: number, result: unknown): void {
     const { writer } = this;
-    const { value, list } = unwrapTransfer(result) ?? { value: result };
+    const wrapped = unwrapTransfer(result);
+    const value = wrapped ? wrapped.value : result;
     try {
-      const moved = this.write(value, list);
+      const moved = this.write(value, wrapped);
       writer.byte(PART);
       writer.number(lease);
       writer.number(index);
@@ -155,13 +164,13 @@ export class Outbox {
   }
 
   /** Begins an entry with a result. Returns what must be moved with it. */
-  private write(value: unknown, list: TransferList | undefined): TransferList | undefined {
-    const moved = list && !this.welcome.remote ? toMove(list) : undefined;
+  private write(value: unknown, wrapped: Wrapped | undefined): TransferList | undefined {
+    const moved = wrapped && !this.welcome.remote ? toMove(wrapped.list) : undefined;
     // It travels alone, because only the attempt to send it shows whether it can be moved.
     if (moved) this.flush();
     this.isWriting = true;
     try {
-      this.writer.write(value, moved);
+      this.writer.write(wrapped?.isEncoded ? value : encodeWith(this.serializer, value), moved);
     } finally {
       this.isWriting = false;
     }

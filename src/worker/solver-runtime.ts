@@ -1,10 +1,12 @@
 import type { SolverModule } from '../base/contract/solver.js';
 import type { LeaseId } from '../base/contract/task.js';
+import { decodeWith } from '../base/serialization/serializer.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
+import { canRead, type Sample, sampleOf } from '../base/wire/serializer-sample.js';
 import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
-import { callHook } from './call-hook.js';
+import { callHook, serializerOf } from './call-hook.js';
 import { callMaybeAsync } from './call-maybe-async.js';
 import { TaskRunner } from './task-runner.js';
 import type { ThreadEnv } from './thread-env.js';
@@ -28,11 +30,14 @@ export class SolverRuntime {
   private hookPending = true;
   private held: Ordered[] = [];
   private readonly runner: TaskRunner;
+  /** It cannot read the values of the pool, which ends when it hears that. */
+  private readonly isMisfit: boolean;
   private readonly module: SolverModule<unknown, unknown>;
   private readonly welcome: WorkerInit;
   private readonly env: ThreadEnv;
 
   constructor(module: SolverModule<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv) {
+    this.isMisfit = !!welcome.sample && !canRead(serializerOf(module.hooks), welcome.sample, 'pool');
     this.module = module;
     this.welcome = welcome;
     this.env = env;
@@ -44,9 +49,16 @@ export class SolverRuntime {
 
   /** Runs `setup`, then reports `ready` or `failed`. */
   start(): void {
-    const { spread, setupData } = this.welcome;
+    const { spread, setupData, sample: isEncoded } = this.welcome;
+    const serializer = serializerOf(this.module.hooks);
+    let sample: Sample | null;
     callMaybeAsync(
-      () => callHook(this.module.hooks, 'setup', ...(spread && Array.isArray(setupData) ? setupData : [setupData])),
+      () => {
+        sample = serializer && (this.isMisfit ? null : sampleOf(serializer, 'worker'));
+        if (this.isMisfit) return;
+        const data = isEncoded ? decodeWith(serializer, setupData) : setupData;
+        return callHook(this.module.hooks, 'setup', ...(spread && Array.isArray(data) ? data : [data]));
+      },
       () => {
         if (this.isOver) return;
         this.phase = 'working';
@@ -58,6 +70,7 @@ export class SolverRuntime {
           ...(memory && { memory }),
           ...(ignoresAbort && { ignoresAbort }),
           ...(isThreadsJs && { isThreadsJs }),
+          ...(sample !== undefined && { sample }),
         });
         this.hookPending = false;
         this.handleHeld();
@@ -100,8 +113,6 @@ export class SolverRuntime {
         this.stopRequested = true;
         if (frame.abort) this.runner.giveUpAll(decodeError(frame.abort), this.held.filter(isTasks));
         return this.stopIfRequested();
-      case 'wake':
-        return;
       case 'exit':
         return this.end(() => this.env.exit());
     }
@@ -123,9 +134,10 @@ export class SolverRuntime {
 
   private broadcast(message: unknown): void {
     let returned = false;
+    const { hooks } = this.module;
     this.hookPending = true;
     callMaybeAsync(
-      () => callHook(this.module.hooks, 'onBroadcast', message),
+      () => this.isMisfit || callHook(hooks, 'onBroadcast', decodeWith(serializerOf(hooks), message)),
       () => {
         this.hookPending = false;
         // A synchronous hook returns to the loop of the caller, so thousands of messages do not nest.
@@ -163,7 +175,7 @@ export class SolverRuntime {
       this.env.leave();
     };
     callMaybeAsync(
-      () => callHook(this.module.hooks, 'teardown'),
+      () => this.isMisfit || callHook(this.module.hooks, 'teardown'),
       () => stopped(undefined),
       (thrown) => stopped({ thrown }),
     );

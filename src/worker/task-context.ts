@@ -1,6 +1,7 @@
 import type { TaskContext } from '../base/contract/solver.js';
 import type { LeaseId } from '../base/contract/task.js';
 import { snapshot } from '../base/serialization/pack-values.js';
+import type { Serializer } from '../base/serialization/serializer.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { isAborted } from './lease-state-writer.js';
@@ -9,6 +10,7 @@ import type { Spoilage } from './spoilage.js';
 
 /** What a task needs of its worker. */
 export interface TaskWorker extends Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile' | 'checkClones' | 'remote'> {
+  readonly serializer: Serializer | undefined;
   readonly spoilage: Spoilage;
   openProgress(lease: LeaseId): ProgressThrottle;
   /** Takes the several results of a task before its solver has returned. That solver's promise must never settle. */
@@ -101,7 +103,7 @@ export class RunningTask implements TaskContext {
     return (value) => {
       if (this.settled || this.givenUp) return;
       this.progress ??= this.worker.openProgress(this.lease);
-      this.progress.report(snapshot('progress', value, this.worker));
+      this.progress.report(snapshot('progress', value, this.worker, this.worker.serializer));
     };
   }
 
@@ -116,7 +118,7 @@ export class RunningTask implements TaskContext {
 
   /** @throws DOMException: `DataCloneError`, if it cannot be cloned. */
   copyChild(task: unknown): unknown {
-    return snapshot(`child[${this.children?.length ?? 0}]`, task, this.worker);
+    return snapshot(`child[${this.children?.length ?? 0}]`, task, this.worker, this.worker.serializer);
   }
 
   addChild(copy: unknown): void {

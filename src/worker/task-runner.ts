@@ -1,12 +1,14 @@
 import type { Solve, SolverModule } from '../base/contract/solver.js';
 import type { LeaseId } from '../base/contract/task.js';
 import { isThenable } from '../base/interop/is-thenable.js';
+import { decodeWith } from '../base/serialization/serializer.js';
 import { decodeError, restMsOf } from '../base/wire/decode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import { ThreadMemory } from '../base/wire/shared-memory.js';
 import { TaskClaims } from '../base/wire/task-claims.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { Backlog, type Batch } from './backlog.js';
+import { serializerOf } from './call-hook.js';
 import { ErrorSnapshot } from './error-snapshot.js';
 import { markBegun, markEnded } from './lease-state-writer.js';
 import { detectMultiResult, type MultiResult } from './multi-result/detect-multi-result.js';
@@ -18,8 +20,10 @@ import { Spoilage } from './spoilage.js';
 import { RunningTask, type TaskWorker } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
 
-/** Longest time that a result waits for others, or a control frame for tasks, unless one task holds the thread longer. */
-const FLUSH_MS = 5;
+/** Longest time that a control frame waits for tasks, unless one task holds the thread longer. */
+const TURN_MS = 5;
+/** The same for an answer that waits for the rest of its batch, if it may be held. Otherwise `TURN_MS`. */
+const FLUSH_MS = 20;
 
 /** Runs tasks in order of arrival, at most `concurrency` at a time, and puts their outcomes into the outbox. */
 export class TaskRunner {
@@ -32,6 +36,8 @@ export class TaskRunner {
   private idle = true;
   /** When frames were last let in. */
   private turnAt = 0;
+  /** No answer has waited since before this time. */
+  private flushedAt = 0;
   private resuming = false;
   /** No task begins before the frames that have arrived are read: they may abort it. */
   private isYielding = false;
@@ -41,6 +47,8 @@ export class TaskRunner {
   private readonly toPoolClock: number;
   private readonly solve: Solve<unknown, unknown>;
   private readonly isForeign: boolean;
+  /** The link can take answers that wait, and the pool does not take the silence for a blocked thread. */
+  private readonly holdsAnswers: boolean;
   private readonly welcome: TaskWorker;
   private readonly env: ThreadEnv;
   private readonly outbox: Outbox;
@@ -50,13 +58,18 @@ export class TaskRunner {
 
   constructor(module: SolverModule<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, onIdle: () => void) {
     const shared = welcome.leaseFile ?? (welcome.shared && new ThreadMemory(welcome.shared));
-    this.solve = module.solve;
+    const serializer = serializerOf(module.hooks);
+    // A batch solver decodes each task of its window.
+    const isDecoded = serializer && module.offer !== 'batch';
+    this.solve = isDecoded ? (task, context) => module.solve(decodeWith(serializer, task), context) : module.solve;
     this.isForeign = module.isForeign === true;
+    this.holdsAnswers = shared !== undefined && (welcome.patienceMs ?? 0) >= 5 * FLUSH_MS;
     this.env = env;
     this.claims = shared && new TaskClaims(shared);
-    this.outbox = new Outbox(welcome, env, shared);
+    this.outbox = new Outbox(welcome, env, shared, serializer);
     this.welcome = {
       ...welcome,
+      serializer,
       spoilage: new Spoilage(welcome, (isBroken) => {
         env.post({ type: 'spoiled', isBroken });
         this.giveBackAll();
@@ -69,6 +82,7 @@ export class TaskRunner {
         this.outbox.part(lease, index, value);
         this.publish();
       },
+      isWriting: () => this.outbox.isWriting,
       flushNow: () => this.outbox.flush(),
       end: (task) => {
         this.end(task);
@@ -94,7 +108,7 @@ export class TaskRunner {
     if (this.welcome.spoilage.isSpoiled) this.giveBackAll();
     if (this.idle) {
       this.idle = false;
-      this.turnAt = this.env.now();
+      this.turnAt = this.flushedAt = this.env.now();
       this.env.spinWait?.gotWork(this.turnAt);
     }
     this.pump();
@@ -177,14 +191,14 @@ export class TaskRunner {
     for (let batch = backlog.first; batch && !places.isFull; batch = backlog.first) {
       if (this.pauses > 0) return;
       if (gate?.isClosed) return gate.whenOpen(this.resume);
-      if (time - this.turnAt > FLUSH_MS) {
-        outbox.flush();
+      if (time - this.turnAt > TURN_MS) {
+        this.flushIfDue(time);
         this.isYielding = true;
         return this.resumeLater();
       }
       time = this.runNext(batch, time);
       // The answers of a batch do not wait for the next batch.
-      if (backlog.first && backlog.first !== batch) time = outbox.flush();
+      if (backlog.first && backlog.first !== batch) time = this.flushedAt = outbox.flush();
     }
     if (places.running > 0) this.resumeLater();
     else this.becomeIdle();
@@ -205,9 +219,20 @@ export class TaskRunner {
     this.env.later(() => {
       this.resuming = this.isYielding = false;
       if (this.idle) return;
-      this.turnAt = this.outbox.flush();
+      this.turnAt = this.flushIfDue(this.env.now());
       if (this.places.running === 0 || (this.backlog.first && !this.places.isFull)) this.pump();
     });
+  }
+
+  /** Sends the answers, unless the next task can begin at once and they may wait for it. Returns the time. */
+  private flushIfDue(time: number): number {
+    if (this.holdsAnswers && this.places.running === 0 && time - this.flushedAt <= FLUSH_MS) {
+      this.outbox.publish();
+      this.welcome.leaseFile?.save();
+      return time;
+    }
+    this.flushedAt = this.outbox.flush();
+    return this.flushedAt;
   }
 
   /** Runs the next task. Returns the time when it ends or first waits. */

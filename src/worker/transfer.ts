@@ -2,12 +2,15 @@ import type { TransferList } from '../base/contract/transfer-list.js';
 import { TRANSFER, withTransfer } from '../base/interop/moved-value.js';
 import type { CloneRoot } from '../base/serialization/clone-error.js';
 import { pack, snapshot, toMove, unpack } from '../base/serialization/pack-values.js';
+import { encodeWith, type Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
 
-interface WithTransfer {
+/** What `transfer` returns. */
+export interface Wrapped {
   readonly value: unknown;
   readonly list: TransferList;
-  readonly [TRANSFER]: true;
+  /** The value has been through the serializer, if there is one. */
+  readonly isEncoded?: true;
 }
 
 /**
@@ -25,23 +28,34 @@ export function transfer<T>(value: T, list: TransferList): T {
 }
 
 /** The wrapper made by `transfer`; undefined for any other value. */
-export function unwrapTransfer(result: unknown): { readonly value: unknown; readonly list: TransferList } | undefined {
-  return (result as Partial<WithTransfer> | null | undefined)?.[TRANSFER] ? (result as WithTransfer) : undefined;
+export function unwrapTransfer(result: unknown): Wrapped | undefined {
+  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER] ? (result as Wrapped) : undefined;
 }
 
-/** Like `snapshot`, for a result that may be wrapped by `transfer`. What it moves is taken now, and stays wrapped. */
-export function snapshotResult(root: CloneRoot, result: unknown, rules: CloneRules): unknown {
-  const { value, list } = unwrapTransfer(result) ?? { value: result };
+/** Like `transfer`, for a value that must not be encoded again. */
+export const encoded = (value: unknown, list: TransferList): Wrapped =>
+  Object.assign(withTransfer(value, list) as Wrapped, { isEncoded: true as const });
+
+/** Like `snapshot`, for a result that may be wrapped by `transfer`. What it moves is taken now. */
+export function snapshotResult(
+  root: CloneRoot,
+  result: unknown,
+  rules: CloneRules & { readonly serializer: Serializer | undefined },
+): unknown {
+  const { value: given, list } = unwrapTransfer(result) ?? { value: result };
+  const value = encodeWith(rules.serializer, given);
   const moved = rules.remote ? undefined : toMove(list);
-  if (!moved) return snapshot(root, value, rules);
   try {
-    const packed = pack(value, rules, moved);
-    // A buffer that cannot move would be copied, even if the value does not need it.
-    const needed = moved.filter((item) => (packed as unknown[]).includes(item));
-    const [message, taken] = structuredClone([packed, needed] as const, { transfer: moved as never });
-    return transfer(unpack(message), taken);
+    if (moved) {
+      const packed = pack(value, rules, moved);
+      // A buffer that cannot move would be copied, even if the value does not need it.
+      const needed = moved.filter((item) => (packed as unknown[]).includes(item));
+      const [message, taken] = structuredClone([packed, needed] as const, { transfer: moved as never });
+      return encoded(unpack(message), taken);
+    }
   } catch {
     // What cannot be moved is copied. What cannot be copied either is named by that.
-    return snapshot(root, value, rules);
   }
+  const copy = snapshot(root, value, rules);
+  return rules.serializer ? encoded(copy, []) : copy;
 }

@@ -3,9 +3,10 @@ import type { SolverHooks, SolverModule } from '../base/contract/solver.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { snapshot, toMove } from '../base/serialization/pack-values.js';
+import { decodeWith } from '../base/serialization/serializer.js';
 import type { WindowAnswer } from '../base/wire/worker-frames.js';
 import type { RunningTask } from './task-context.js';
-import { snapshotResult, transfer, unwrapTransfer } from './transfer.js';
+import { encoded, snapshotResult, transfer, unwrapTransfer } from './transfer.js';
 
 /** Adapts a batch solver to the runtime of a worker, to which a window is one task with one result. */
 export function windowSolver<T, R>(
@@ -20,7 +21,7 @@ export function windowSolver<T, R>(
       const window = context as RunningTask;
       const count = (tasks as T[]).length;
       // The window has travelled as one value, but its tasks share nothing.
-      const own = (tasks as T[]).map((task) => snapshot('task', task, {}) as T);
+      const own = (tasks as T[]).map((task) => decodeWith(window.worker.serializer, snapshot('task', task, {})) as T);
       const results = solveBatch(own, batchContext(window, count));
       const answer = (given: unknown) => {
         const entries = entriesOf(given, count, window);
@@ -99,11 +100,12 @@ const failureOf = (error: unknown, { worker, lease }: RunningTask): Entry => ({
   moved: [],
 });
 
-function answerOf(entries: readonly Entry[]): WindowAnswer {
+function answerOf(entries: readonly Entry[]): unknown {
   const values = entries.map(({ value }) => value);
   const failed = entries.flatMap(({ isFailed }, at) => (isFailed ? at : []));
-  return transfer(
-    failed.length > 0 ? { values, failed } : values,
+  const answer: WindowAnswer = failed.length > 0 ? { values, failed } : values;
+  return encoded(
+    answer,
     entries.flatMap(({ moved }) => moved),
   );
 }

@@ -46,7 +46,6 @@ function* afterMany<T>(tasks: Iterable<T>): Generator<unknown> {
 
 it.each<[string, () => Scheduler<unknown>]>([
   ['a generator', rows],
-  ['a generator of two tasks', () => rows(2)],
   ['an async generator', () => later(rows())],
   ['an Observable', () => from(rows())],
   ['fromDemand', () => fromDemand((demand$) => demand$.pipe(take(1)).pipe(switchMap(() => rows())))],
@@ -56,12 +55,23 @@ it.each<[string, () => Scheduler<unknown>]>([
   ['an ArrayBuffer', () => reused([new ArrayBuffer(999)], (buffer, n) => new Uint8Array(buffer).fill(n, 500))],
   ['a map', () => reused([new Map()], (map, n) => map.set('id', n))],
   ['a change deep inside', () => reused([{ rows: [{ id: 0 }] }], ({ rows }, id) => rows.fill({ id }))],
-  ['objects in rotation', () => reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 6)],
   ['a rotation that begins late', () => afterMany(reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 1000))],
 ])('a task that is handed over again, changed, while it waits gets one warning: %s', async (_, make) => {
   await all(open().solve(make()));
   expect(codes()).toEqual(WARNED);
   expect(warnOnce.mock.calls[0]?.[1]()).toContain('Hand over a copy');
+});
+
+// On a busy machine, each of so few tasks may be sent before the next is pulled. A pause makes them wait.
+it.each([
+  ['two tasks', () => rows(2)],
+  ['objects in rotation', () => reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 4)],
+])('so does the first repetition: %s', async (_, make) => {
+  const pool = open({ queueCapacity: 4 });
+  pool.pause();
+  warnOnce.mockImplementationOnce(() => queueMicrotask(() => pool.resume()));
+  await all(pool.solve(make()));
+  expect(codes()).toEqual(WARNED);
 });
 
 it('so does one that is written to a transform', async () => {

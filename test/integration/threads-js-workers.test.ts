@@ -267,12 +267,12 @@ describe('beside threads.js', () => {
     expect(await all(next$)).toEqual([2]);
   });
 
-  it('gives up a worker if a serializer cannot read one of several results', async () => {
+  it('fails the task if a serializer cannot read one of several results', async () => {
     const pool = openPool(file('faults.worker.mjs'), { size: 1 });
     const seen: unknown[] = [];
     const results$ = pool.solve([['not for reading', 'later']], { solver: 'each', maxAttempts: 1 });
     await expect(all(results$.pipe(tap((value) => seen.push(value))))).rejects.toMatchObject({
-      name: 'WorkerLostError',
+      name: 'TaskError',
       cause: expect.any(SyntaxError),
     });
     expect(seen).toEqual([]);

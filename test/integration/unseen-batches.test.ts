@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { openPool, type Pool, type PoolOptions, type TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import { tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { carelessSolver, SHAPES, WAYS } from '../fixtures/careless-solver.mjs';
+import { carelessSerializer, carelessSolver, SHAPES, WAYS } from '../fixtures/careless-solver.mjs';
 import { all, fixture } from '../support/mission.js';
 import { type CarelessTask, Ledger, plainLoop, sharedBy, textOf } from '../support/plain-loop.js';
 import { runs, runsMs } from '../support/property-runs.js';
@@ -28,6 +29,8 @@ interface Program {
   /** Positions among all tasks, modulo their number. */
   readonly slowAt?: readonly number[];
   readonly crashAt?: number | undefined;
+  /** Each task takes long enough for time to limit a batch. */
+  readonly isSteady?: boolean;
 }
 
 const NEED_STREAM = ['generator', 'asyncGenerator', 'observable', 'enqueue'];
@@ -36,7 +39,7 @@ const AWAITING = ['afterAwait', 'asyncGenerator'];
 /** More than a worker may send without new credit, and more reports than are sent at once. */
 const MANY_STEPS = 80;
 
-function tasksOf({ stretches, slowAt = [], crashAt }: Program): CarelessTask[] {
+function tasksOf({ stretches, slowAt = [], crashAt, isSteady }: Program): CarelessTask[] {
   const options = { uses: [] };
   const kinds = stretches.flatMap(({ count, hasOptions, ...kind }) =>
     Array.from({ length: kind.steps === MANY_STEPS ? Math.min(count, 3) : count }, () => ({
@@ -46,10 +49,10 @@ function tasksOf({ stretches, slowAt = [], crashAt }: Program): CarelessTask[] {
   );
   const mishaps = new Map(slowAt.map((at) => [at % kinds.length, 'slow']));
   if (crashAt !== undefined) mishaps.set(crashAt % kinds.length, 'crash');
-  return kinds.map((kind, at) => ({ id: `${at}`, mishap: mishaps.get(at) ?? 'none', ...kind }));
+  return kinds.map((kind, at) => ({ id: `${at}`, mishap: mishaps.get(at) ?? (isSteady ? 'steady' : 'none'), ...kind }));
 }
 
-async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: Program) {
+async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: Program, onResult?: () => void) {
   const { consumer, ordered, resultCapacity } = program;
   const ledger = new Ledger();
   const onProgress = (value: unknown, task: CarelessTask) => ledger.of(task).reports.push(value);
@@ -77,13 +80,13 @@ async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: P
     ...(tasks.some(({ way }) => way === 'report') && { onProgress }),
     ...(consumer === 'processResult' && { processResult: keep }),
   });
-  return { ledger, results: await all(results$) };
+  return { ledger, results: await all(results$.pipe(tap(onResult))) };
 }
 
-async function expectSameAsPlainLoop(pool: CarelessPool, program: Program): Promise<void> {
+async function expectSameAsPlainLoop(pool: CarelessPool, program: Program, onResult?: () => void): Promise<void> {
   const tasks = tasksOf(program);
   const expected = await plainLoop(tasks);
-  const { ledger, results } = await throughPool(pool, tasks, program);
+  const { ledger, results } = await throughPool(pool, tasks, program, onResult);
   const wrong: object[] = [];
   for (const [id, due] of expected) {
     const got = ledger.get(id) ?? { results: [], reports: [], thrown: [] };
@@ -144,6 +147,8 @@ const SETTINGS: [string, string, PoolOptions<CarelessTask>, readonly string[]][]
   ['a batch solver', 'careless-batch', { size: 1, window: { size: 16, withinMs: 0 } }, ['return', 'enqueue']],
 ];
 
+const withSerializer = { serializer: carelessSerializer, env: { ...process.env, WITH_SERIALIZER: 'yes' } };
+
 const POOLS = [
   ...(['thread', 'process'] as const).flatMap((isolation) =>
     SETTINGS.map(([setting, file, options, ways]) => ({
@@ -153,6 +158,12 @@ const POOLS = [
       canCrash: true,
     })),
   ),
+  ...SETTINGS.filter(([setting]) => setting !== 'concurrency').map(([setting, file, options, ways]) => ({
+    name: `a pool with a serializer and ${setting}`,
+    open: (): CarelessPool => openPool(fixture(`${file}.worker.mjs`), { ...options, ...withSerializer }),
+    ways,
+    canCrash: true,
+  })),
   {
     name: 'an inline worker',
     open: (): CarelessPool => openPool(inlineWorker<CarelessTask, unknown>(carelessSolver(false)), { size: 1 }),
@@ -189,6 +200,27 @@ describe.each(POOLS)('$name gives what a plain loop with structuredClone gives',
       { ...runs(12), endOnFailure: true },
     );
   });
+});
+
+it('a stream gives the same in long batches, and when a second one ends them', {
+  timeout: runsMs(60_000),
+}, async () => {
+  await using pool: CarelessPool = openPool(fixture('careless.worker.mjs'), { size: 2 });
+  // The feed of calls would stay open.
+  const streams = programs(WAYS, true).filter(({ consumer }) => consumer !== 'calls');
+  const lead = { count: 250, way: 'return', shape: 'record', steps: 1, hasOptions: false };
+  await fc.assert(
+    fc.asyncProperty(streams, streams, fc.integer({ min: 100, max: 250 }), async (first, second, after) => {
+      let results = 0;
+      let neighbour: Promise<void> | undefined;
+      const long = { ...first, stretches: [lead, ...first.stretches], isSteady: true, resultCapacity: undefined };
+      await expectSameAsPlainLoop(pool, long, () => {
+        if (++results === after) neighbour = expectSameAsPlainLoop(pool, { ...second, crashAt: undefined });
+      });
+      await neighbour;
+    }),
+    { ...runs(12), endOnFailure: true },
+  );
 });
 
 it.each([{ size: 2 }, { concurrency: 4 }])(

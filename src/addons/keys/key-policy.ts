@@ -116,7 +116,7 @@ export class KeyPolicy implements Policy, Router {
       else if (command.type === 'deliver') {
         const { worker, tasks, values } = command;
         for (const [i, task] of tasks.entries())
-          duplicates.settle(task, { worker, value: values[i] }, children.get(task));
+          duplicates.settle(task, { worker, value: values[i], host: task.host }, children.get(task));
       }
     }
   }

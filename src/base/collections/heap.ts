@@ -3,6 +3,8 @@
  * time.
  */
 export class Heap<V> {
+  /** Only the heap changes it. A getter would be called many times for each batch. */
+  size = 0;
   private readonly values: V[] = [];
   private readonly before: (a: V, b: V) => boolean;
   private readonly moved: (value: V, at: number) => void;
@@ -16,10 +18,6 @@ export class Heap<V> {
     this.moved = moved;
   }
 
-  get size(): number {
-    return this.values.length;
-  }
-
   peek(): V | undefined {
     return this.values[0];
   }
@@ -29,7 +27,7 @@ export class Heap<V> {
   }
 
   push(value: V): void {
-    this.up(this.values.length, value);
+    this.up(this.size++, value);
   }
 
   pop(): V | undefined {
@@ -40,6 +38,7 @@ export class Heap<V> {
     const { values } = this;
     const removed = values[at] as V;
     const last = values.pop() as V;
+    this.size--;
     this.moved(removed, -1);
     if (at === values.length) return removed;
     // The last value may belong above the gap if it comes from another branch.
@@ -50,6 +49,7 @@ export class Heap<V> {
 
   /** Moves a value to its new position after its rank has changed. */
   reorder(at: number): void {
+    if (this.size === 1) return;
     const value = this.values[at] as V;
     this.up(at, value);
     if (this.values[at] === value) this.down(at, value);
@@ -57,6 +57,7 @@ export class Heap<V> {
 
   /** Removes all values and returns them in order. */
   clear(): V[] {
+    this.size = 0;
     const all = this.values.splice(0).sort((a, b) => (this.before(a, b) ? -1 : 1));
     for (const value of all) this.moved(value, -1);
     return all;

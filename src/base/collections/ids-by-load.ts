@@ -42,6 +42,7 @@ export class SortedIds {
 
   /** Returns how many entries have a lower load. */
   below(load: number): number {
+    if ((this.blocks[0]?.[0]?.load ?? load) >= load) return 0;
     let i = this.blockOf(load, Number.NEGATIVE_INFINITY);
     let count = find(this.blocks[i] as Load[], load, Number.NEGATIVE_INFINITY);
     while (i > 0) count += (this.blocks[--i] as Load[]).length;
@@ -54,9 +55,8 @@ export class SortedIds {
     if (entry?.load === load) return;
     if (entry && blocks.length === 1) {
       const block = blocks[0] as Load[];
-      const at = find(block, entry.load, id);
       entry.load = load;
-      return slide(block, at, entry);
+      return slide(block, block.indexOf(entry), entry);
     }
     if (entry) this.remove(entry);
     entry = { id, load };

@@ -42,12 +42,15 @@ export interface Broker {
   publish(subject: string, bytes: Uint8Array): void;
   /** Asks the server for a sign of life. If none comes, `answered` is not called. */
   ping(answered: () => void): void;
-  /** Listens to one subject, without wildcards. Returns what stops it. */
+  /** Listens to one subject, whose last token may be `*`. Returns what stops it. */
   subscribe(subject: string, receive: (bytes: Uint8Array) => void): () => void;
-  /** Says that a whole message, received or sent and confirmed, will not be read again. Its memory may be freed. */
-  free?(bytes: Uint8Array): void;
-  /** Refers to a stream, which need not exist. */
-  stream(name: string, subject: string): BrokerStream;
+  /** Refers to a key-value bucket, which need not exist. */
+  bucket(name: string): BrokerBucket;
+  /**
+   * Refers to a stream, which need not exist. With `subjects`, a wildcard, it is shared: `follow` and `purge` see only
+   * the messages of `subject`, so sequences have gaps. They begin at 1 again if it is deleted and created again.
+   */
+  stream(name: string, subject: string, subjects?: string): BrokerStream;
 }
 
 /** Why a request to a stream has failed. */
@@ -79,11 +82,19 @@ export interface StreamInfo {
   readonly readers: number;
 }
 
+export interface StreamLimits {
+  readonly replicas: number;
+  /** `Infinity` reserves nothing. */
+  readonly maxBytes: number;
+  /** The server may delete messages that are older. */
+  readonly maxAgeMs?: number;
+}
+
 /** A stored sequence of messages. */
 export interface BrokerStream {
   readonly name: string;
   /** Creates it and reserves `maxBytes`, or fails as `full`. A stream that exists stays as it is. */
-  create(limits: { readonly replicas: number; readonly maxBytes: number }, reply: Reply<StreamInfo>): void;
+  create(limits: StreamLimits, reply: Reply<StreamInfo>): void;
   info(reply: Reply<StreamInfo>): void;
   /** Stores a message; with `after`, only if that is the last sequence. Replies with its sequence. */
   append(bytes: Uint8Array, after: number | undefined, reply: Reply<number>): void;
@@ -92,9 +103,33 @@ export interface BrokerStream {
    * It goes on by itself after any interruption. Returns what stops it.
    */
   follow(from: number, receive: (sequence: number, bytes: Uint8Array) => void): () => void;
-  /** Deletes the messages before a sequence. */
+  /** Deletes the messages before a sequence. If that is all of them, and the server dies meanwhile, it may count from 1 again. */
   purge(before: number, reply: Reply<undefined>): void;
   delete(reply: Reply<undefined>): void;
+}
+
+export interface BucketEntry {
+  /** Grows with each write to the bucket. */
+  readonly revision: number;
+  readonly bytes: Uint8Array;
+}
+
+export interface BucketLimits {
+  readonly replicas: number;
+  readonly maxBytes: number;
+  /** The server deletes a value so long after it was written. 0 is never. */
+  readonly ttlMs: number;
+}
+
+/** A key-value store on the server. It keeps only the last value of a key. */
+export interface BrokerBucket {
+  /** Creates it and reserves `maxBytes`, or fails as `full`. One that exists stays as it is. Replies with its room. */
+  create(limits: BucketLimits, reply: Reply<number>): void;
+  get(key: string, reply: Reply<BucketEntry | undefined>): void;
+  /** Compare-and-set: fails as `conflict` unless the key has this revision, or 0 if it has no value. Replies with the new one. */
+  update(key: string, bytes: Uint8Array, revision: number, reply: Reply<number>): void;
+  /** Leaves a value without bytes, which expires like any other. */
+  delete(key: string, reply: Reply<void>): void;
 }
 
 /** A host or a controller of `inlineNats`. Once it has ended, these methods do nothing. */

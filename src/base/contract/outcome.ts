@@ -11,6 +11,8 @@ type OutcomeFacts<T> = {
   readonly attempts: number;
   /** Id of the worker that ran the last attempt; `undefined` if the task was cancelled. */
   readonly workerId: number | undefined;
+  /** Name of the host that ran the last attempt, if that was another machine. */
+  readonly host?: string;
   /** Milliseconds from when the task was pulled until it was handed to its last worker. */
   readonly queuedMs: number;
   /** Running time of the last attempt in milliseconds, measured in the worker; 0 if the task was cancelled. */

@@ -1,5 +1,6 @@
 import type { NextObserver } from 'rxjs';
 import type { QueuePolicy } from '../queue-policy.js';
+import type { Serializer } from '../serialization/serializer.js';
 import type { WindowOptions } from './batch-solver.js';
 import type { Journal } from './journal.js';
 import type { Choice, Given, Named, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
@@ -204,8 +205,9 @@ export interface PoolOptions<T = unknown> {
    */
   readonly queueBytes?: number | undefined;
   /**
-   * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds a few
-   * milliseconds of work, and apart from speed no program can tell that from tasks that travel alone. Default `'auto'`.
+   * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds about 4 ms of
+   * work, or 16 ms while one stream has the pool to itself. Apart from speed, no program can tell that from tasks that
+   * travel alone. Default `'auto'`.
    */
   readonly batch?: 'auto' | number | undefined;
   /**
@@ -343,6 +345,23 @@ export interface PoolOptions<T = unknown> {
   /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. Default: none. */
   readonly setupData?: unknown;
   /**
+   * Encodes and decodes values in place of the structured clone, like `new Packr()` of msgpackr. Use it for instances of
+   * classes, or for large trees of small objects. The idea is that of `registerSerializer` of threads.js.
+   *
+   * The worker file names the same one: `exposeSolver(solve, { serializer })`, or the export `serializer` of a plain
+   * module. So does `exposeScheduler`. When a worker starts, each side decodes a sample of the other. If one has no
+   * serializer, another one, or one that keeps state between values, the pool fails with an `OptionError`. Classes that
+   * only one side has registered are not noticed, so import it from one module.
+   *
+   * It gets each task, result, child task, report and broadcast by itself, and `setupData`. A journal stores with it
+   * what JSON cannot hold. It does not get thrown values, the data of `fromThread`, or the `setupData` of a host. Dead
+   * letters have the task as it was given. A buffer that it writes into its bytes is copied, even if it is moved.
+   *
+   * **Errors** If it throws at a task or a result, on either side, only that task fails, with the error as `cause`.
+   * `enqueue`, `report` and `broadcast` throw at the call. Default: none.
+   */
+  readonly serializer?: Serializer | undefined;
+  /**
    * Whether values that would be silently changed by cloning are refused. These are:
    * - objects that arrive empty: `Headers`, `AbortSignal`, `URL` on Node 20, and instances of classes that keep all
    *   their data in private fields;
@@ -401,9 +420,9 @@ export interface SolveOptions<T, R, P = R, U = T> {
   /**
    * Processes each result before it is emitted, for example to save it. The return value is emitted in place of the
    * result; a promise is awaited first. If a task has several results, each of them is processed. What it throws errors
-   * the stream. Default: none.
+   * the stream. `host` names the host that solved the task, if that was another machine. Default: none.
    */
-  processResult?(result: R, task: T): P | PromiseLike<P>;
+  processResult?(result: R, task: T, host?: string): P | PromiseLike<P>;
   /**
    * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
    * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before

@@ -1,4 +1,5 @@
 import type { InteropObservable, Observable } from 'rxjs';
+import type { Serializer } from '../serialization/serializer.js';
 
 /** A generator, or any other iterator that is itself iterable. */
 export interface Steps<R> {
@@ -82,7 +83,7 @@ export interface TaskContext<T = unknown> {
  */
 export type Solve<T, R> = (task: T, context: TaskContext<T>) => Solved<R>;
 
-/** Hooks that a worker calls before, between and after its tasks. */
+/** Hooks that a worker calls before, between and after its tasks, and its serializer. */
 export interface SolverHooks {
   /**
    * Called once before the first task, with a copy of the pool's `setupData`. May be async. If it fails or takes longer
@@ -102,6 +103,8 @@ export interface SolverHooks {
    * replaced. If the hook fails, the worker is lost. Default: none.
    */
   onBroadcast?(message: unknown): unknown;
+  /** The same as `PoolOptions.serializer`. If only one side has it, the pool fails with an `OptionError`. Default: none. */
+  readonly serializer?: Serializer | undefined;
 }
 
 /** What a worker has in place of one solver of single tasks: the names of its solvers (`''`: one has none), or a batch solver. */

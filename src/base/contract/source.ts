@@ -1,3 +1,4 @@
+import type { Serializer } from '../serialization/serializer.js';
 import type { FailedAttempt } from './outcome.js';
 import type { Pausable } from './pause.js';
 import type { MemberState } from './quorum.js';
@@ -95,6 +96,12 @@ export interface Stage {
   readonly takesBatches?: boolean;
   /** Estimates the bytes of a value, if only a part of it counts. Never throws. */
   readonly sizeOf?: ((value: unknown) => number) | undefined;
+  /** Slots of its workers, less its tasks that run or could start. Negative if tasks wait for a worker. */
+  readonly vacancies?: number;
+  /** Its consumer has taken the outcome of at least one task. */
+  readonly hasOutcomesTaken?: boolean;
+  /** Its option `signal` was aborted. */
+  readonly isAborted?: boolean;
   /** Ends the stage at once with an error. */
   cancel(reason: unknown): void;
   /** Aborted when the stage stops reading before the end of its source. */
@@ -112,6 +119,8 @@ export interface SourceStartOptions {
   readonly eventLoop?: EventLoop | undefined;
   /** Whether tasks that cloning would silently change are refused, if tasks are cloned at all. Default false. */
   readonly checkClones?: boolean | undefined;
+  /** Decodes the tasks of a scheduler thread. Default: none. */
+  readonly serializer?: Serializer | undefined;
   /** Maximum time until the scheduler is ready. */
   readonly startTimeout: number;
   /** Maximum time from `close` until the scheduler is released. After that it is terminated. */

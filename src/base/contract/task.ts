@@ -82,6 +82,8 @@ export interface Task extends KeyAndPriority {
   readonly history: readonly FailedAttempt[] | undefined;
   /** Where a window with this task has failed and was retried. That is no attempt of the task. */
   readonly failedWindows?: readonly Pick<FailedAttempt, 'workerId' | 'host'>[];
+  /** Name of the host that had the task last, if that was another machine. Set by the crew that sends it there. */
+  host?: string;
   /** `undefined` until the task is known to give several results. */
   readonly several: MultiResultState | undefined;
 }
@@ -90,4 +92,6 @@ export interface Task extends KeyAndPriority {
 export type Inherited = Partial<Pick<Task, 'index' | 'attempts' | 'losses' | 'suspect' | 'history'>>;
 
 /** The outcome of a task, for its duplicates: its result, or the task itself with its failed attempts. */
-export type SharedOutcome = { readonly worker: WorkerId; readonly value: unknown } | { readonly failed: Task };
+export type SharedOutcome =
+  | { readonly worker: WorkerId; readonly value: unknown; readonly host?: string | undefined }
+  | { readonly failed: Task };

@@ -1,3 +1,5 @@
+import type { Serializer } from '../serialization/serializer.js';
+
 /**
  * Makes the tasks of a scheduler that runs in a thread of its own. `data` is what `fromThread` was given. `signal` is
  * aborted when the run needs no more tasks.
@@ -7,6 +9,8 @@ export type MakeTasks<T, D = unknown> = (data: D, signal: AbortSignal) => Iterab
 /** A scheduler as `exposeScheduler` returns it. It carries the types of its tasks and of its data. */
 export interface SchedulerModule<T, D = unknown> {
   readonly tasks: MakeTasks<T, D>;
+  /** See `PoolOptions.serializer`. */
+  readonly serializer?: Serializer | undefined;
 }
 
 /**

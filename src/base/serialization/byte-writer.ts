@@ -13,6 +13,9 @@ export class ByteWriter {
   private view: DataView;
   private buffer: NodeBytes | undefined;
   private readonly home: Uint8Array;
+  /** The memory that it has last grown into. The next large message finds it, unless the garbage was collected. */
+  private spare: WeakRef<Uint8Array> | undefined;
+  private isReused = false;
 
   /** @param home - the memory to write into, for as long as it is large enough */
   constructor(home: Uint8Array) {
@@ -104,7 +107,12 @@ export class ByteWriter {
 
   private restart(): void {
     this.length = 0;
-    if (!this.isAtHome) this.use(this.home);
+    if (!this.isAtHome) {
+      // A WeakRef keeps its target until the last microtask has run. A loop that packs single values would fill the memory.
+      if (this.isReused) this.spare = new WeakRef(this.bytes);
+      this.use(this.home);
+    }
+    this.isReused = true;
   }
 
   private wideText(text: string, tagAt: number, at: number): void {
@@ -122,7 +130,8 @@ export class ByteWriter {
   }
 
   private grow(used: number): void {
-    const bytes = new Uint8Array(2 * this.length);
+    let bytes = this.spare?.deref();
+    if (!bytes || bytes.length < this.length) bytes = new Uint8Array(2 * this.length);
     bytes.set(this.bytes.subarray(0, used));
     this.use(bytes);
   }

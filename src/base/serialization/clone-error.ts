@@ -27,7 +27,7 @@ export function refusalOf(part: unknown, why = 'cannot be cloned', cause?: unkno
 export function lossError(whole: unknown, moved?: TransferList): DOMException {
   const describe: Describe = (root, value) => {
     const { steps = [], what } = findCloneLoss(value, moved) ?? findCloneLoss(whole, moved) ?? {};
-    return `${root}${steps.join('')} ${what} (checkClones)`;
+    return `${root}${steps.join('')} ${what} (checkClones): send plain data, or use the option serializer`;
   };
   return dataCloneError(describe('value', whole), undefined, describe);
 }

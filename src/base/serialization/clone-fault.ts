@@ -34,11 +34,15 @@ const PROOFS: readonly (readonly [new (...args: never[]) => object, (object: obj
   [ArrayBuffer, (object) => Reflect.get(ArrayBuffer.prototype, 'byteLength', object)],
 ];
 
+/** Whether the platform takes it for an ordinary object, and no tag says otherwise. */
+export const isUntagged = (object: object): boolean =>
+  !(Symbol.toStringTag in object) && Object.prototype.toString.call(object) === '[object Object]';
+
 /** Like `tagOf`, but not misled by `Symbol.toStringTag`: a type of Apache Arrow calls itself `Date`. */
 export function kindOf(object: object): string {
-  if (Object.prototype.toString.call(object) === '[object Object]') return 'Object';
+  if (isUntagged(object)) return 'Object';
   const tag = tagOf(object);
-  if (object instanceof Error && !(tag in globalThis)) return 'Error';
+  if (object instanceof Error && (tag === 'Object' || !(tag in globalThis))) return 'Error';
   for (const [Class, prove] of PROOFS) {
     if (tag !== Class.name && !(object instanceof Class)) continue;
     try {

@@ -1,5 +1,6 @@
 import { OptionError } from '../errors/error-classes.js';
 import { snapshot } from './pack-values.js';
+import type { Serializer } from './serializer.js';
 import type { CloneRules } from './value-format.js';
 
 /**
@@ -7,9 +8,9 @@ import type { CloneRules } from './value-format.js';
  *
  * @throws OptionError: the value cannot be cloned, so it could never be sent to a worker
  */
-export function cloneOption(option: string, value: unknown, rules: CloneRules): unknown {
+export function cloneOption(option: string, value: unknown, rules: CloneRules, serializer?: Serializer): unknown {
   try {
-    return snapshot(option, value, rules);
+    return snapshot(option, value, rules, serializer);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new OptionError(option, value, `${option} must be something that can be cloned: ${why}`);

@@ -41,24 +41,34 @@ const isColumn = (list: readonly unknown[]): boolean =>
  * Finds the first part of a value that structured clone would silently change. It calls no getters. Some parts that make cloning throw are reported as well.
  *
  * @param moved - objects that are transferred instead of cloned.
+ * @param limit - how many values to check
  */
-export function findCloneLoss(value: unknown, moved?: TransferList): CloneFault | undefined {
+export function findCloneLoss(
+  value: unknown,
+  moved?: TransferList,
+  limit: number = MAX_VALUES,
+): CloneFault | undefined {
   if (!isObject(value)) return undefined;
   try {
-    return new Walk(moved).look(value, 0);
+    return new Walk(moved, limit).look(value, 0);
   } catch {
     // This is a proxy or an object that imitates a known type. Cloning it will report the error.
     return undefined;
   }
 }
 
+/** Whether cloning would change one of these objects itself, whatever its members are. */
+export const changesAny = (objects: readonly object[], moved?: TransferList): boolean =>
+  objects.slice(0, MAX_VALUES).some((object) => findCloneLoss(object, moved, 1));
+
 class Walk {
-  private remaining = MAX_VALUES;
+  private remaining: number;
   private visited: Set<object> | undefined;
   private readonly moved: TransferList | undefined;
 
-  constructor(moved: TransferList | undefined) {
+  constructor(moved: TransferList | undefined, limit: number) {
     this.moved = moved;
+    this.remaining = limit;
   }
 
   look(value: object, depth: number): CloneFault | undefined {

@@ -1,6 +1,7 @@
 import type { TransferList } from '../contract/transfer-list.js';
 import { type CloneRoot, cloneError } from './clone-error.js';
 import { tagOf } from './clone-fault.js';
+import { encodeWith, type Serializer } from './serializer.js';
 import type { CloneRules, Packed } from './value-format.js';
 import { ValueReader } from './value-reader.js';
 import { ValueWriter } from './value-writer.js';
@@ -28,11 +29,12 @@ export function detach<M>(message: M, moved: TransferList = []): M {
 }
 
 /**
- * Returns what would arrive if a value were sent now, for a value that has to wait.
+ * Returns what would arrive if a value were sent now, for a value that has to wait. With a serializer, it is encoded.
  *
- * @throws DOMException: `DataCloneError`, with the path from `root` on. Or what a getter throws.
+ * @throws DOMException: `DataCloneError`, with the path from `root` on. Or what a getter or the serializer throws.
  */
-export function snapshot(root: CloneRoot, value: unknown, rules: CloneRules): unknown {
+export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, serializer?: Serializer): unknown {
+  const value = encodeWith(serializer, given);
   if (Object(value) !== value && typeof value !== 'symbol') return value;
   try {
     return unpack(detach(pack(value, rules)));

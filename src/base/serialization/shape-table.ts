@@ -8,10 +8,17 @@ interface Shape {
   id: number;
   /** The longer list that was needed last. */
   last: Shape | undefined;
+  /** All longer lists, if there are several. */
   others: Map<string, Shape> | undefined;
 }
 
 const newShape = (key: string): Shape => ({ key, id: 0, last: undefined, others: undefined });
+
+function branch(shape: Shape, key: string): Shape {
+  const longer = newShape(key);
+  if (shape.last) shape.others = (shape.others ?? new Map([[shape.last.key, shape.last]])).set(key, longer);
+  return longer;
+}
 
 /** Numbers the lists of keys in one message, so that each is written once. Like the hidden classes of V8, they form a tree. */
 export class ShapeTable {
@@ -38,10 +45,7 @@ export class ShapeTable {
     let shape = this.root;
     for (let at = 0; at < keys.length; at++) {
       const key = keys[at] as string;
-      if (shape.last?.key !== key) {
-        if (shape.last) shape.others = (shape.others ?? new Map()).set(shape.last.key, shape.last);
-        shape.last = shape.others?.get(key) ?? newShape(key);
-      }
+      if (shape.last?.key !== key) shape.last = shape.others?.get(key) ?? branch(shape, key);
       shape = shape.last;
     }
     return shape;

@@ -37,6 +37,19 @@ export const MAP = 16;
 export const SET = 17;
 /** A native error, and its cause. */
 export const ERROR = 18;
+/** The text that had this slot last, in this message. */
+export const SAME_TEXT = 19;
+
+/** Writer and reader both put each short text into one of these slots. Names and types come again and again. */
+export const TEXT_SLOTS = 256;
+/** @param at - its position. A tiny message is not worth the slots. */
+export const hasSlot = ({ length }: string, at: number): boolean => at > 128 && length > 0 && length <= 32;
+
+export function slotOf(text: string): number {
+  const { length } = text;
+  const hash = 7 * text.charCodeAt(0) + 29 * text.charCodeAt(length >> 1) + 53 * text.charCodeAt(length - 1);
+  return (hash + 3 * length) & (TEXT_SLOTS - 1);
+}
 
 /** Members below this depth follow after the value instead of inside it, so no value is too deep for a stack. */
 export const MAX_DEPTH = 100;

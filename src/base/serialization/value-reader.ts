@@ -1,35 +1,40 @@
+import { define, type ReaderCache, Shape } from './reader-cache.js';
 import * as format from './value-format.js';
 
-/** A longer text is made faster by native code. */
+/** Up to this length, V8 copies a slice of a text. A longer one would keep the whole alive. */
 const SHORT_TEXT = 12;
+const WINDOW = 512;
 
-/** Longer lists of keys gain nothing by `intern`. */
-const FEW_KEYS = 8;
+/** By their tags. */
+const CONSTANTS = [undefined, null, false, true];
+const ENDS_EARLY = 'the message ends too early';
 
-/** Returns the one copy of a text that V8 has as the name of a property. Only that is quick as a key. */
-const intern = (key: string): string => Object.keys({ [key]: 0 })[0] as string;
-
-interface Shape {
-  readonly keys: readonly string[];
-  /** An assignment to one of its keys would reach the prototype, as with `__proto__`. */
-  readonly isInherited: boolean;
-}
-
-/** Reads what a `ValueWriter` has written. It throws if the bytes are anything else. */
+/**
+ * Reads what a `ValueWriter` has written. It throws if the bytes are anything else.
+ *
+ * The members of an object are read onto a stack, and then it is made in one step. Only a cycle needs it sooner.
+ */
 export class ValueReader {
   private at = 0;
   private bytes!: Uint8Array;
   private view!: DataView;
   private buffer: format.NodeBytes | undefined;
+  /** Some of the bytes as a text. To slice that is cheaper than a native call for each short text. */
+  private window = '';
+  private windowFrom = 0;
   private natives: readonly unknown[] = [];
   private nextNative = 1;
   private readonly shapes: Shape[] = [];
-  /** The objects of the value that is being read, by their numbers. */
-  private readonly seen: unknown[] = [];
+  private texts: string[] | undefined;
+  private readonly cache: ReaderCache | undefined;
+  private readonly stack: unknown[] = [undefined];
+  /** The objects of the value that is being read, by their numbers. One that is not made yet has its tag here. */
+  private readonly seen: unknown[] = [undefined];
   private seenCount = 0;
   private deferred: [tag: number, container: object][] | undefined;
 
-  constructor(message: format.Packed) {
+  constructor(message: format.Packed, cache?: ReaderCache) {
+    this.cache = cache;
     this.extend(message);
   }
 
@@ -53,11 +58,12 @@ export class ValueReader {
   }
 
   read(): unknown {
+    if (this.bytes[this.at] === format.INTEGER) return this.number();
     this.seenCount = 0;
-    const value = this.member(0);
+    const value = this.value(0);
     if (!this.deferred) return value;
     // The list grows during this loop.
-    for (const [tag, container] of this.deferred) this.members(tag, container, 0);
+    for (const [tag, container] of this.deferred) this.members(tag, container, 0, 0);
     this.deferred = undefined;
     return value;
   }
@@ -73,10 +79,6 @@ export class ValueReader {
 
   number(): number {
     if (this.byte() === format.INTEGER) return this.view.getInt32(this.skip(4), true);
-    return this.float();
-  }
-
-  private float(): number {
     return this.view.getFloat64(this.skip(8), true);
   }
 
@@ -84,49 +86,66 @@ export class ValueReader {
   private skip(count: number): number {
     const { at } = this;
     this.at = at + count;
-    if (this.at > this.bytes.length) throw new RangeError('the message ends too early');
+    if (this.at > this.bytes.length) throw new RangeError(ENDS_EARLY);
     return at;
   }
 
-  /** Like `value`, but small enough to be inlined. */
-  private member(depth: number): unknown {
-    return this.bytes[this.at] === format.INTEGER ? this.view.getInt32(this.skip(5) + 1, true) : this.value(depth);
+  /** Reads one value. The stack is free from `top` on. */
+  private value(top: number): unknown {
+    this.values(top, 1, 0);
+    return this.stack[top];
   }
 
-  private value(depth: number): unknown {
-    const tag = this.byte();
-    switch (tag) {
-      case format.INTEGER:
-        return this.view.getInt32(this.skip(4), true);
-      case format.FLOAT:
-        return this.float();
-      case format.LATIN1:
-        return this.text(1);
-      case format.RECORD:
-        return depth < format.MAX_DEPTH ? this.record(depth + 1) : this.container(tag, {}, depth);
-      case format.ARRAY:
-        return this.container(tag, [], depth);
-      case format.UNDEFINED:
-        return undefined;
-      case format.NULL:
-        return null;
-      case format.FALSE:
-        return false;
-      case format.TRUE:
-        return true;
-      default:
-        return this.rareValue(tag, depth);
+  /** Reads values onto the stack. What is common is in this one function, so that V8 has little to compile. */
+  private values(from: number, count: number, depth: number): void {
+    const { bytes, view, stack, seen } = this;
+    for (let top = from; top < from + count; top++) {
+      const { at } = this;
+      const tag = bytes[at];
+      let value: unknown;
+      this.at = at + 1;
+      if (tag === format.INTEGER) {
+        value = view.getInt32(at + 1, true);
+        this.at = at + 5;
+      } else if (tag === format.RECORD && depth < format.MAX_DEPTH) {
+        const shape = this.shape(top);
+        const id = this.seenCount++;
+        seen[id] = tag;
+        this.values(top, shape.keys.length, depth + 1);
+        value = typeof seen[id] === 'number' ? shape.make(stack, top) : shape.fill(seen[id] as object, stack, top);
+        seen[id] = value;
+      } else if (tag === format.SAME_TEXT) value = (this.texts as string[])[this.byte()];
+      else if (tag === format.LATIN1) value = this.string(1);
+      else if (tag === format.ARRAY && bytes[at + 1] === format.TRUE && depth < format.MAX_DEPTH) {
+        this.at = at + 2;
+        const length = this.size();
+        const id = this.seenCount++;
+        seen[id] = tag;
+        this.values(top, length, depth + 1);
+        value = typeof seen[id] === 'number' ? stack.slice(top, top + length) : this.append(seen[id], top, length);
+        seen[id] = value;
+      } else if (tag === format.FLOAT) {
+        value = view.getFloat64(at + 1, true);
+        this.at = at + 9;
+      } else if ((tag as number) <= format.TRUE) value = CONSTANTS[tag as number];
+      else value = tag === format.SEEN ? this.repeated() : this.rareValue(tag, top, depth);
+      stack[top] = value;
     }
   }
 
-  private rareValue(tag: number, depth: number): unknown {
+  private repeated(): unknown {
+    const { seen } = this;
+    const id = this.size();
+    if (typeof seen[id] === 'number') seen[id] = seen[id] === format.RECORD ? {} : [];
+    return seen[id];
+  }
+
+  private rareValue(tag: number | undefined, top: number, depth: number): unknown {
     switch (tag) {
       case format.UTF16:
-        return this.text(2);
-      case format.SEEN:
-        return this.seen[this.size()];
+        return this.string(2);
       case format.BIGINT:
-        return BigInt(this.value(depth) as string);
+        return BigInt(this.value(top) as string);
       case format.NATIVE: {
         const native = this.natives[this.nextNative++];
         return typeof native === 'string' ? native : this.note(native);
@@ -138,15 +157,19 @@ export class ValueReader {
         return this.note(new Uint8Array(this.bytes.subarray(from, this.at)).buffer);
       }
       case format.VIEW:
-        return this.bufferView();
+        return this.bufferView(top);
+      case format.RECORD:
+        return this.container(tag, {}, top, depth);
+      case format.ARRAY:
+        return this.container(tag, [], top, depth);
       case format.MAP:
-        return this.container(tag, new Map(), depth);
+        return this.container(tag, new Map(), top, depth);
       case format.SET:
-        return this.container(tag, new Set(), depth);
+        return this.container(tag, new Set(), top, depth);
       case format.ERROR:
-        return this.container(tag, this.natives[this.nextNative++] as Error, depth);
+        return this.container(tag, this.natives[this.nextNative++] as Error, top, depth);
       default:
-        throw new RangeError(`the message has an unknown tag ${tag}`);
+        throw new RangeError(tag === undefined ? ENDS_EARLY : `the message has an unknown tag ${tag}`);
     }
   }
 
@@ -155,13 +178,26 @@ export class ValueReader {
     return object;
   }
 
+  private string(width: 1 | 2): string {
+    const text = this.text(width);
+    if (!format.hasSlot(text, this.at)) return text;
+    this.texts ??= new Array(format.TEXT_SLOTS);
+    this.texts[format.slotOf(text)] = text;
+    return text;
+  }
+
   private text(width: 1 | 2): string {
     const length = this.size();
     const from = this.skip(width * length);
     const { bytes, at: to } = this;
-    if (format.NodeBuffer && length > SHORT_TEXT) {
+    if (format.NodeBuffer) {
       this.buffer ??= format.NodeBuffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-      return this.buffer.toString(width === 1 ? 'latin1' : 'utf16le', from, to);
+      if (width === 2 || length > SHORT_TEXT) return this.buffer.toString(width === 1 ? 'latin1' : 'utf16le', from, to);
+      if (to > this.windowFrom + this.window.length) {
+        this.window = this.buffer.toString('latin1', from, from + WINDOW);
+        this.windowFrom = from;
+      }
+      return this.window.slice(from - this.windowFrom, to - this.windowFrom);
     }
     const codes = new Array<number>(length);
     for (let i = 0; i < length; i++)
@@ -169,13 +205,13 @@ export class ValueReader {
     return String.fromCharCode.apply(null, codes);
   }
 
-  private bufferView(): ArrayBufferView {
+  private bufferView(top: number): ArrayBufferView {
     const id = this.seenCount;
     this.note(undefined);
     const name = format.VIEWS[this.byte()];
     const from = this.number();
     const size = this.number();
-    const buffer = this.value(0) as ArrayBuffer;
+    const buffer = this.value(top) as ArrayBuffer;
     if (typeof buffer !== 'object') throw new RangeError('the message has a view without a buffer');
     const View = globalThis[name as 'Uint8Array'];
     const view =
@@ -186,15 +222,9 @@ export class ValueReader {
     return view;
   }
 
-  private record(depth: number): object {
-    const record = this.note({});
-    this.fields(record, depth);
-    return record;
-  }
-
-  private container(tag: number, container: object, depth: number): object {
+  private container(tag: number, container: object, top: number, depth: number): object {
     this.note(container);
-    if (depth < format.MAX_DEPTH) this.members(tag, container, depth + 1);
+    if (depth < format.MAX_DEPTH) this.members(tag, container, top, depth + 1);
     else {
       this.deferred ??= [];
       this.deferred.push([tag, container]);
@@ -202,23 +232,30 @@ export class ValueReader {
     return container;
   }
 
-  private members(tag: number, container: object, depth: number): void {
-    if (tag === format.RECORD) this.fields(container as Record<string, unknown>, depth);
-    else if (tag === format.ARRAY) this.elements(container as unknown[], depth);
-    else if (tag === format.ERROR) define(container, 'cause', this.value(depth), false);
-    else if (container instanceof Set) for (let left = this.size(); left > 0; left--) container.add(this.value(depth));
-    else {
-      for (let left = this.size(); left > 0; left -= 2)
-        (container as Map<unknown, unknown>).set(this.value(depth), this.value(depth));
+  private members(tag: number, container: object, top: number, depth: number): void {
+    const { stack } = this;
+    if (tag === format.ARRAY) {
+      const form = this.byte();
+      if (form === format.FLOAT) return this.numbers(container as unknown[]);
+      if (form === format.FALSE) {
+        (container as unknown[]).length = this.size();
+        return this.members(format.RECORD, container, top, depth);
+      }
     }
+    const shape = tag === format.RECORD ? this.shape(top) : undefined;
+    const count = shape?.keys.length ?? (tag === format.ERROR ? 1 : this.size());
+    this.values(top, count, depth);
+    if (shape) shape.fill(container, stack, top);
+    else if (tag === format.ARRAY) this.append(container, top, count);
+    else if (tag === format.ERROR) define(container, 'cause', stack[top], false);
+    else if (container instanceof Set) for (let at = top; at < top + count; at++) container.add(stack[at]);
+    else
+      for (let at = top; at < top + count; at += 2) (container as Map<unknown, unknown>).set(stack[at], stack[at + 1]);
   }
 
-  private elements(array: unknown[], depth: number): void {
-    const form = this.byte();
-    if (form === format.TRUE) return this.list(array, depth);
-    if (form === format.FLOAT) return this.numbers(array);
-    array.length = this.size();
-    this.fields(array as unknown as Record<string, unknown>, depth);
+  private append(array: unknown, from: number, count: number): unknown {
+    for (let at = from; at < from + count; at++) (array as unknown[]).push(this.stack[at]);
+    return array;
   }
 
   private numbers(array: unknown[]): void {
@@ -234,37 +271,17 @@ export class ValueReader {
     }
   }
 
-  private list(list: unknown[], depth: number): void {
-    for (let left = this.size(); left > 0; left--) list.push(this.value(depth));
-  }
-
-  private fields(record: Record<string, unknown>, depth: number): void {
+  private shape(top: number): Shape {
     const id = this.size();
-    const { keys, isInherited } = id === 0 ? this.newShape() : (this.shapes[id - 1] as Shape);
-    if (isInherited) {
-      for (const key of keys) define(record, key, this.value(depth), true);
-      return;
-    }
-    // An assignment is several times as fast if it always sees the same key.
-    const { length } = keys;
-    if (length > 0) record[keys[0] as string] = this.member(depth);
-    if (length > 1) record[keys[1] as string] = this.member(depth);
-    if (length > 2) record[keys[2] as string] = this.member(depth);
-    for (let at = 3; at < length; at++) record[keys[at] as string] = this.member(depth);
+    return id === 0 ? this.newShape(top) : (this.shapes[id - 1] as Shape);
   }
 
-  private newShape(): Shape {
-    const keys: string[] = [];
-    this.list(keys, 0);
-    const shape = {
-      keys: keys.length <= FEW_KEYS ? keys.map(intern) : keys,
-      isInherited: keys.some((key) => key in Object.prototype),
-    };
+  private newShape(top: number): Shape {
+    const count = this.size();
+    this.values(top, count, 0);
+    const keys = this.stack.slice(top, top + count) as string[];
+    const shape = this.cache?.shapeOf(keys) ?? new Shape(keys);
     this.shapes.push(shape);
     return shape;
   }
-}
-
-function define(object: object, key: string, value: unknown, enumerable: boolean): void {
-  Object.defineProperty(object, key, { value, enumerable, writable: true, configurable: true });
 }

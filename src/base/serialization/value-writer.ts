@@ -1,8 +1,8 @@
 import type { TransferList } from '../contract/transfer-list.js';
 import { ByteWriter } from './byte-writer.js';
 import { lossError, refusalOf } from './clone-error.js';
-import { isPlain, kindOf, tagOf } from './clone-fault.js';
-import { findCloneLoss } from './find-clone-loss.js';
+import { isPlain, isUntagged, kindOf, tagOf } from './clone-fault.js';
+import { changesAny, findCloneLoss } from './find-clone-loss.js';
 import { type Covers, coverOverlaps, type Span } from './overlapping-views.js';
 import { SeenObjects } from './seen-objects.js';
 import { ShapeTable } from './shape-table.js';
@@ -14,6 +14,8 @@ const LARGE = 16_384;
 const LONG_ARRAY = 256;
 /** The natives that V8 writes as bytes. Others are handles of this process, which it would leave out without a word. */
 const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
+const HANDLES = /(KeyObject|X509Certificate|BlockList|SocketAddress)$/;
+const INSPECT = /* @__PURE__ */ Symbol.for('nodejs.util.inspect.custom');
 
 /**
  * Writes many values into one message, each as it is at that moment and as if it travelled alone: they share no object.
@@ -25,6 +27,8 @@ const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
 export class ValueWriter extends ByteWriter {
   private natives: unknown[] = [];
   private readonly shapes = new ShapeTable();
+  /** What the reader has in its slots. It may have more. */
+  private texts: (string | undefined)[] | undefined;
   /** The keys of the value before, if that was a flat record, and their number in `shapes`. */
   private lastKeys: readonly string[] | undefined;
   private lastShape = 0;
@@ -40,8 +44,8 @@ export class ValueWriter extends ByteWriter {
   private viewed: Map<object, number> | undefined;
   private spans: Span[] | undefined;
   private covers: Covers | undefined;
-  /** It has parts that are not plain data, so cloning may change it. */
-  private isExotic = false;
+  /** Its parts that are not plain data, which cloning may change. */
+  private exotic: object[] | undefined;
 
   constructor(rules: format.CloneRules, home: Uint8Array = new Uint8Array(256)) {
     super(home);
@@ -66,11 +70,12 @@ export class ValueWriter extends ByteWriter {
     } catch {
       // A getter threw, and will again.
     }
+    if (this.length > length) this.texts = undefined;
     this.length = length;
     this.anyObject(value, moved, checkClones ?? this.rules.checkClones);
   }
 
-  /** Writes a record of numbers and short texts that has the keys of the one before, as most small tasks do. Gives up at anything else. */
+  /** Writes a record of small primitives that has the keys of the one before, as most small tasks do. Gives up at anything else. */
   private flatRecord(record: Record<string, unknown>, keys: readonly string[]): boolean {
     if (format.isProxy?.(record) || record.constructor !== Object) return false;
     let count = 0;
@@ -81,7 +86,9 @@ export class ValueWriter extends ByteWriter {
       if (key !== keys[count++] || !Object.prototype.hasOwnProperty.call(record, key)) return false;
       const value = record[key];
       if (typeof value === 'number') this.number(value);
-      else if (typeof value === 'string' && value.length < LARGE) this.text(value);
+      else if (typeof value === 'string' && value.length < LARGE) this.string(value);
+      else if (typeof value === 'boolean') this.byte(value ? format.TRUE : format.FALSE);
+      else if (value === null || value === undefined) this.byte(value === null ? format.NULL : format.UNDEFINED);
       else return false;
     }
     return count === keys.length;
@@ -107,8 +114,9 @@ export class ValueWriter extends ByteWriter {
         this.graph(value);
       }
       // Only after a record without objects is it worth trying `flatRecord`.
-      if (this.seen.count > 1 || this.isExotic || Array.isArray(value)) this.lastKeys = undefined;
-      if (this.isExotic && checkClones && findCloneLoss(value, moved)) throw lossError(value, moved);
+      if (this.seen.count > 1 || this.exotic || Array.isArray(value)) this.lastKeys = undefined;
+      if (checkClones && this.exotic && changesAny(this.exotic, moved) && findCloneLoss(value, moved))
+        throw lossError(value, moved);
     } catch (error) {
       this.undo(length, natives, shapes);
       throw error;
@@ -122,7 +130,7 @@ export class ValueWriter extends ByteWriter {
   take(): format.Packed {
     const { natives } = this;
     this.shapes.reset(0);
-    this.lastKeys = undefined;
+    this.lastKeys = this.texts = undefined;
     if (natives.length === 0) return this.takeBytes();
     this.natives = [];
     this.attached = undefined;
@@ -134,14 +142,13 @@ export class ValueWriter extends ByteWriter {
     this.length = length;
     for (const native of this.natives.splice(natives)) this.attached?.delete(native as ArrayBuffer);
     this.shapes.reset(shapes);
-    this.lastKeys = undefined;
+    this.lastKeys = this.texts = undefined;
     this.forgetObjects();
   }
 
   private forgetObjects(): void {
     this.seen.clear();
-    this.deferred = this.spans = this.viewed = undefined;
-    this.isExotic = false;
+    this.deferred = this.spans = this.viewed = this.exotic = undefined;
   }
 
   private graph(root: object): void {
@@ -163,8 +170,17 @@ export class ValueWriter extends ByteWriter {
   }
 
   private string(text: string): void {
-    if (text.length < LARGE) this.text(text);
-    else this.attach(text);
+    if (text.length >= LARGE) return this.attach(text);
+    if (format.hasSlot(text, this.length)) {
+      this.texts ??= new Array(format.TEXT_SLOTS);
+      const slot = format.slotOf(text);
+      if (this.texts[slot] === text) {
+        this.byte(format.SAME_TEXT);
+        return this.byte(slot);
+      }
+      this.texts[slot] = text;
+    }
+    this.text(text);
   }
 
   private attach(native: unknown): void {
@@ -184,9 +200,17 @@ export class ValueWriter extends ByteWriter {
   private object(object: object, depth: number): void {
     if (this.repeats(object)) return;
     if (format.isProxy?.(object)) throw refusalOf(object);
-    if (Array.isArray(object)) this.container(format.ARRAY, object, depth);
-    else if (Object.getPrototypeOf(object) === Object.prototype) this.container(format.RECORD, object, depth);
-    else if (ArrayBuffer.isView(object)) this.bufferView(object);
+    if (Array.isArray(object)) return this.container(format.ARRAY, object, depth);
+    if (ArrayBuffer.isView(object)) return this.bufferView(object);
+    // Most objects are told by their tag and their first key, whatever their class.
+    if (!this.moved && depth < format.MAX_DEPTH && isUntagged(object)) {
+      const keys = Object.keys(object);
+      if (areFields(object, keys)) {
+        this.byte(format.RECORD);
+        return this.fields(object, keys, depth + 1);
+      }
+    }
+    if (Object.getPrototypeOf(object) === Object.prototype) this.container(format.RECORD, object, depth);
     else this.instance(object, depth);
   }
 
@@ -194,9 +218,9 @@ export class ValueWriter extends ByteWriter {
     if (this.moved?.includes(object)) return this.attach(object);
     // Tags also find objects of other realms. What the platform defines has a global name, or no fields.
     const tag = kindOf(object);
-    const isOfUser = (tag === 'Object' || !(tag in globalThis)) && hasFields(object);
+    const isOfUser = (tag === 'Object' || !(tag in globalThis)) && areFields(object, Object.keys(object));
     if (isOfUser || (tag === 'Object' && isPlain(object))) return this.container(format.RECORD, object, depth);
-    this.isExotic = true;
+    this.noteExotic(object);
     if (tag === 'Map') this.container(format.MAP, object, depth);
     else if (tag === 'Set') this.container(format.SET, object, depth);
     else if (tag === 'Error' && Object.hasOwn(object, 'cause')) this.container(format.ERROR, object, depth);
@@ -205,6 +229,11 @@ export class ValueWriter extends ByteWriter {
       this.byte(format.DATE);
       this.number(Date.prototype.getTime.call(object));
     } else this.native(object, depth);
+  }
+
+  private noteExotic(object: object): void {
+    this.exotic ??= [];
+    this.exotic.push(object);
   }
 
   private native(object: object, depth: number): void {
@@ -233,7 +262,7 @@ export class ValueWriter extends ByteWriter {
   }
 
   private members(tag: number, container: object, depth: number): void {
-    if (tag === format.RECORD) this.fields(container as Record<string, unknown>, depth);
+    if (tag === format.RECORD) this.fields(container, Object.keys(container), depth);
     else if (tag === format.ARRAY) this.elements(container as unknown[], depth);
     else if (tag === format.ERROR) this.value((container as Error).cause, depth);
     else if (tag === format.SET) this.list([...Set.prototype.values.call(container)], depth);
@@ -244,16 +273,15 @@ export class ValueWriter extends ByteWriter {
     }
   }
 
-  private fields(record: Record<string, unknown>, depth: number): void {
-    const keys = Object.keys(record);
+  private fields(record: object, keys: readonly string[], depth: number): void {
     const shape = this.shapes.idOf(keys);
     this.size(shape);
     this.lastKeys = keys;
     this.lastShape = shape || this.shapes.count;
     if (shape === 0) this.list(keys, depth);
     // It may have symbols as keys.
-    if (keys.length === 0) this.isExotic = true;
-    for (let at = 0; at < keys.length; at++) this.value(record[keys[at] as string], depth);
+    if (keys.length === 0) this.noteExotic(record);
+    for (let at = 0; at < keys.length; at++) this.value(record[keys[at] as never], depth);
   }
 
   private elements(array: unknown[], depth: number): void {
@@ -268,7 +296,7 @@ export class ValueWriter extends ByteWriter {
     this.byte(isDense ? format.TRUE : format.FALSE);
     if (isDense) return this.list(values, depth);
     this.size(array.length);
-    this.fields(array as unknown as Record<string, unknown>, depth);
+    this.fields(array, Object.keys(array), depth);
   }
 
   private list(values: readonly unknown[], depth: number): void {
@@ -331,10 +359,12 @@ const isMostlyUnused = (buffer: ArrayBuffer, viewed = Number.POSITIVE_INFINITY):
   2 * viewed < buffer.byteLength;
 
 /** The handles of Node that have a field, such as a histogram, begin with their `constructor`. */
-function hasFields(object: object): boolean {
-  for (const key in object) return key !== 'constructor' && Object.hasOwn(object, key);
-  return false;
-}
+const areFields = (object: object, keys: readonly string[]): boolean =>
+  keys.length > 0 && (keys[0] !== 'constructor' || typeof object.constructor !== 'function') && !isHandle(object);
+
+/** The other handles that Node clones, which a user may have given a field. Few objects have these symbols. */
+const isHandle = (object: object): boolean =>
+  (INSPECT in object || Symbol.toStringTag in object) && HANDLES.test(object.constructor?.name);
 
 function areNumbers(array: readonly unknown[]): array is number[] {
   for (let at = 0; at < array.length; at++) if (typeof array[at] !== 'number') return false;

@@ -1,5 +1,6 @@
 import type { TransferList } from '../contract/transfer-list.js';
 import { pack, unpack } from '../serialization/pack-values.js';
+import type { ReaderCache } from '../serialization/reader-cache.js';
 import { isPacked, type Packed } from '../serialization/value-format.js';
 import { ValueReader } from '../serialization/value-reader.js';
 import type { ValueWriter } from '../serialization/value-writer.js';
@@ -13,9 +14,6 @@ const TIMED = 1;
 const MOVED = 2;
 const HAS_RARE = 4;
 
-/** Stands for the frame `wake`, which must cost less than it saves. */
-const WAKE = 0;
-
 /**
  * Makes the message for a frame to a worker. Each task in it is a copy of its own.
  *
@@ -23,7 +21,7 @@ const WAKE = 0;
  */
 export function packDown(frame: DownFrame, writer: ValueWriter, moved?: TransferList): unknown {
   if (frame.type === 'broadcast') return { type: frame.type, message: pack(frame.message) };
-  if (frame.type !== 'tasks') return frame.type === 'wake' ? WAKE : frame;
+  if (frame.type !== 'tasks') return frame;
   const { first, values, ids, credit, attempts, timed, skips, carried, solver, refusal } = frame;
   const hasRare = (attempts ?? skips ?? carried ?? solver ?? refusal) !== undefined;
   try {
@@ -41,9 +39,8 @@ export function packDown(frame: DownFrame, writer: ValueWriter, moved?: Transfer
   return writer.take();
 }
 
-export function unpackDown(message: unknown): DownFrame {
-  if (isPacked(message)) return unpackTasks(new ValueReader(message));
-  if (message === WAKE) return { type: 'wake' };
+export function unpackDown(message: unknown, cache?: ReaderCache): DownFrame {
+  if (isPacked(message)) return unpackTasks(new ValueReader(message, cache));
   const frame = message as DownFrame;
   return frame.type === 'broadcast' ? { type: frame.type, message: unpack(frame.message as Packed) } : frame;
 }

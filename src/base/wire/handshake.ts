@@ -1,6 +1,7 @@
 import type { PoolOptions } from '../contract/pool-options.js';
 import type { WorkerId } from '../contract/task.js';
 import type { CloneRules, Packed } from '../serialization/value-format.js';
+import type { Sample } from './serializer-sample.js';
 import type { LeaseBlock, LeaseFile } from './shared-lease-state.js';
 
 /** The configuration that a worker gets once, together with its port. */
@@ -10,15 +11,21 @@ export interface WorkerInit extends CloneRules {
   readonly concurrency: number;
   /** It travels packed. */
   readonly setupData: unknown;
+  /** Only if the pool has a serializer, which has encoded `setupData` then. A host has none. */
+  readonly sample?: Sample;
   readonly block: LeaseBlock | undefined;
   /** The file that stands for shared memory in a process. The worker itself opens it. */
   readonly leaseFile?: LeaseFile | undefined;
   /** See `ThreadMemory`. */
   readonly shared: SharedArrayBuffer | undefined;
+  /** The pool may end a worker that owes an answer and runs no task after so many ms. Default 0. */
+  readonly patienceMs?: number | undefined;
   /** Origin of the pool's clock, in ms of the machine's clock (see `clockOrigin`). Start times in the lease block use the pool's clock. */
   readonly clockOrigin: number;
   /** Whether outcomes report the memory in use. */
   readonly reportsMemory: boolean;
+  /** Whether `Control.connect` returns the limit of the heap. */
+  readonly reportsHeapLimit?: boolean;
   /** See `PoolOptions.spread`. */
   readonly spread?: boolean | undefined;
   /** See `Recycle.onErrors`. */
@@ -34,7 +41,7 @@ export const UNREADABLE_FRAME = 'ERR_UNREADABLE_FRAME';
 export interface Control {
   /**
    * Starts the thread as a worker, with the solver given to `exposeSolver`. Returns how large its old generation may grow, in MiB, which can be less than was asked for. Undefined if
-   * the platform does not say it.
+   * it is not wanted, or the platform does not say it.
    */
   connect(port: unknown, welcome: WorkerInit): number | undefined;
   /** Starts the thread as a scheduler, with the function given to `exposeScheduler`. */

@@ -1,4 +1,5 @@
 import type { LeaseId } from '../contract/task.js';
+import type { ReaderCache } from '../serialization/reader-cache.js';
 import type { Packed } from '../serialization/value-format.js';
 import { ValueReader } from '../serialization/value-reader.js';
 import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from './shared-memory.js';
@@ -28,23 +29,37 @@ export class AnswerReader {
   private messages = 0;
   /** Has read the beginning of the next message. */
   private ahead: ValueReader | undefined;
+  /** Has the entries that were read, but not returned. */
+  private held: FrameBuilder | undefined;
+  /** What the last look saw, and the one before it. */
   private lastState = 0;
+  private olderState = 0;
   private lease = 0;
+  private readonly cache: ReaderCache | undefined;
 
-  receive(message: Packed): UpFrame[] {
-    const reader = this.readerOf(message);
-    this.ahead = undefined;
-    this.messages++;
-    return this.readFrames(reader);
+  constructor(cache?: ReaderCache) {
+    this.cache = cache;
   }
 
   /**
-   * Returns what waits in the outbox. Unless the worker `isGone`, only what was there at the call before: that has
-   * waited long, and what its tasks have printed has arrived.
+   * @param hasMore - another message follows at once. Their entries are then returned together: a result with a large
+   * buffer travels alone, but the pool need not plan after each.
+   */
+  receive(message: Packed, hasMore = false): UpFrame[] {
+    const reader = this.readerOf(message);
+    this.ahead = undefined;
+    this.messages++;
+    return this.readFrames(reader, hasMore);
+  }
+
+  /**
+   * Returns what waits in the outbox. Unless the worker `isGone`, only what was there at an earlier call, so what its
+   * tasks have printed has arrived. A worker that still adds answers gets one call more, because it is about to send them.
    */
   collect(shared: SharedMemory, isGone: boolean): UpFrame[] {
     const now = shared.load(OUTBOX_STATE);
-    const state = isGone ? now : this.lastState;
+    const state = isGone || now === this.lastState ? now : this.olderState;
+    this.olderState = this.lastState;
     this.lastState = now;
     const length = state & OUTBOX_BYTES;
     // With another count, a message is on its way.
@@ -58,11 +73,11 @@ export class AnswerReader {
 
   private readerOf(message: Packed): ValueReader {
     this.ahead?.extend(message);
-    return this.ahead ?? new ValueReader(message);
+    return this.ahead ?? new ValueReader(message, this.cache);
   }
 
-  private readFrames(reader: ValueReader): UpFrame[] {
-    const frames = new FrameBuilder();
+  private readFrames(reader: ValueReader, hasMore = false): UpFrame[] {
+    const frames = this.held ?? new FrameBuilder();
     while (!reader.isAtEnd) {
       const value = reader.read();
       const flags = reader.byte();
@@ -78,7 +93,8 @@ export class AnswerReader {
         if (flags & HAS_CHILDREN) frames.children(reader.read() as unknown[]);
       }
     }
-    return frames.finish();
+    this.held = hasMore ? frames : undefined;
+    return hasMore ? [] : frames.finish();
   }
 }
 

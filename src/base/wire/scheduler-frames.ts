@@ -1,5 +1,6 @@
 import { unpackAll } from '../serialization/pack-values.js';
 import { isPacked } from '../serialization/value-format.js';
+import type { Sample } from './serializer-sample.js';
 import type { EncodedError } from './worker-frames.js';
 
 /** A frame from the main thread to a scheduler thread. */
@@ -14,7 +15,7 @@ export type SchedulerDownFrame =
 /** A frame from a scheduler thread to the main thread. */
 export type SchedulerUpFrame =
   /** The scheduler has started and waits for a request. */
-  | { readonly type: 'ready' }
+  | { readonly type: 'ready'; readonly sample?: Sample }
   /** Tasks in order, never more than the open requests. */
   | { readonly type: 'tasks'; readonly values: unknown[] }
   /** The scheduler has finished, or failed with `error`. The thread then ends by itself. */

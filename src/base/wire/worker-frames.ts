@@ -1,5 +1,6 @@
 import type { SolverOffer } from '../contract/solver.js';
 import type { LeaseId } from '../contract/task.js';
+import type { Sample } from './serializer-sample.js';
 
 /** One error or value, encoded to be sent to another thread. */
 export type EncodedPart = {
@@ -64,8 +65,6 @@ export type DownFrame =
   | { readonly type: 'stop'; readonly abort: EncodedError | undefined }
   /** Passes a message to the `onBroadcast` hook. */
   | { readonly type: 'broadcast'; readonly message: unknown }
-  /** Does nothing but wake the thread, because a task is about to follow. */
-  | { readonly type: 'wake' }
   /** Ends the worker at once, without `teardown`. A worker that can receive this ends more cleanly than by force. */
   | { readonly type: 'exit' };
 
@@ -127,6 +126,7 @@ export type UpFrame =
       readonly memory?: MemoryUse;
       readonly ignoresAbort?: true;
       readonly isThreadsJs?: true;
+      readonly sample?: Sample | null;
     }
   /** Only of a worker that `ignoresAbort`: this task gives several results, so the worker can close it. */
   | { readonly type: 'emits'; readonly lease: LeaseId }

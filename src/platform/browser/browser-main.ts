@@ -91,6 +91,9 @@ export const afterPendingEvents = (then: () => void): void => void nextTurn(() =
 /** Calls back at once: browsers do not load worker files in a thread pool of the process. */
 export const afterThreadPoolWork = (then: () => void): void => then();
 
+/** A page generates no code: its Content-Security-Policy may forbid that, and report the attempt. */
+export const compileRecord = undefined;
+
 export { warn, warnOnce } from './console-warnings.js';
 export { noticeWorkers } from './notice-workers.js';
 
@@ -262,6 +265,3 @@ export const warnOfLowerLimit: typeof warnOfLowerLimitInNode = () => undefined;
 
 /** Says nothing: development servers give a changed worker file another URL. */
 export const fileVersion = (_url: URL): number | undefined => undefined;
-
-/** A page never spins. */
-export const createSpinWait = (_ms?: number): undefined => undefined;

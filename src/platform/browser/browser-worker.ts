@@ -161,3 +161,6 @@ export function exit(_wire: Pick<WorkerWire<never>, 'close'>): void {
 }
 
 export const now = (): number => performance.now();
+
+/** A page generates no code: its Content-Security-Policy may forbid that, and report the attempt. */
+export const compileRecord = undefined;

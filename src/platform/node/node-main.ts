@@ -39,8 +39,8 @@ export const afterThreadPoolWork = (then: () => void): void => stat('.', () => t
 
 export { clockOrigin } from './clock-origin.js';
 export { closestName } from './closest-name.js';
+export { compileRecord } from './compile-record.js';
 export { fileVersion } from './compiled-file.js';
-export { createSpinWait } from './create-spin-wait.js';
 export { debugging, isDevelopment } from './inspector/debugging.js';
 export { warnOfLowerLimit } from './inspector/heap-limit.js';
 export { lingeringThreads } from './lingering-threads.js';
@@ -52,8 +52,9 @@ export { signals } from './signals/process-signals.js';
 export { noticeWorkers } from './start/notice-workers.js';
 export { noteOrigin } from './start/surroundings.js';
 export { whyUnsupported } from './unsupported-options.js';
+export { openChannel } from './worker-channel.js';
 export { carriers } from './worker-isolation.js';
-export { openChannel, startThread } from './worker-threads.js';
+export { startThread } from './worker-threads.js';
 
 /** Publishes the events of a pool on `node:diagnostics_channel`. */
 export const channels: OpenChannels | undefined = openChannels;

@@ -1,10 +1,8 @@
 import { realpathSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import { performance } from 'node:perf_hooks';
 import { nextTick } from 'node:process';
 import { setInterval } from 'node:timers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { getHeapStatistics } from 'node:v8';
 import {
   getEnvironmentData,
   isMainThread,
@@ -18,6 +16,7 @@ import { type Control, UNREADABLE_FRAME } from '../../base/wire/handshake.js';
 import type { MemoryUse } from '../../base/wire/worker-frames.js';
 import type { WorkerWire } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
+import { SpinWait } from '../spin-wait.js';
 import { exposeControl, type ParentPort } from '../threads-js/expose-control.js';
 import { afterMessages } from './after-messages.js';
 import { currentLoader } from './loader/loader-mark.js';
@@ -26,6 +25,7 @@ import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
 import { workerProcess } from './process/pipe-descriptors.js';
 import type { PoolPipe } from './process/pool-pipe.js';
 import { warnOnce } from './process-warnings.js';
+import { now } from './worker-clock.js';
 
 /** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
 export const mayBePoolThread = (): boolean =>
@@ -59,12 +59,13 @@ export function isEntry(file: string): boolean {
   }
 }
 
-export { clockOrigin } from './clock-origin.js';
-
-/** Milliseconds, with fractions. It uses the imported `performance`, because the global is looked up on each use. */
-export const now = (): number => performance.now();
+export { compileRecord } from './compile-record.js';
+export { clockOrigin, now } from './worker-clock.js';
 
 const MIB = 2 ** 20;
+
+/** Most workers are never asked, and start sooner without this module. */
+const getHeapStatistics = () => process.getBuiltinModule('node:v8').getHeapStatistics();
 
 /** What this worker uses. The heap is that of this thread alone. */
 export function memory(): MemoryUse | undefined {
@@ -86,7 +87,8 @@ export const later: (work: () => void) => void = afterMessages;
 /** Runs `work` when no microtask is left. */
 export const afterMicrotasks = (work: () => void): void => void Promise.resolve().then(() => nextTick(work));
 
-export { createSpinWait } from './create-spin-wait.js';
+/** Makes the spin wait of a thread: by default 0.1 ms. Waking a thread takes about 20 µs, and costs the thread that wakes it as much again. */
+export const createSpinWait = (ms = 0.1): SpinWait | undefined => new SpinWait(ms, now, afterMessages);
 
 /** The pipes to the pool, if this is a worker process. */
 let pipe: PoolPipe | undefined;

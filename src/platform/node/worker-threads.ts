@@ -1,17 +1,10 @@
 import process from 'node:process';
-import {
-  getEnvironmentData,
-  MessageChannel,
-  receiveMessageOnPort,
-  setEnvironmentData,
-  type TransferListItem,
-  Worker,
-} from 'node:worker_threads';
+import { getEnvironmentData, setEnvironmentData, type TransferListItem, Worker } from 'node:worker_threads';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
 import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
-import type { LocalPort, RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
+import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { noticeOf } from '../thread-notices.js';
 import { compiledFile } from './compiled-file.js';
 import { profileWorker } from './inspector/cpu-profile.js';
@@ -21,7 +14,6 @@ import { type InspectorConnection, shareInspector } from './inspector/worker-ins
 import { isOwnFile, loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
 import { FILE } from './loader/loader-mark.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
-import { postToWorker } from './post-to-worker.js';
 import { warnOnce } from './process-warnings.js';
 import { refuseEndlessNesting } from './start/endless-nesting.js';
 import { newThread } from './start/new-thread.js';
@@ -85,33 +77,6 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
     keepProcessAlive: (keeps) => (keeps ? worker.ref() : worker.unref()),
     profile: (ms) => profileWorker(worker, ms),
     hear,
-  };
-}
-
-export function openChannel(
-  receive: (frame: unknown) => void,
-  unreadable: (error: unknown) => void,
-): { local: LocalPort; remote: object } {
-  const { port1, port2 } = new MessageChannel();
-  port1.on('message', receive);
-  port1.on('messageerror', unreadable);
-  let isClosed = false;
-  port1.on('close', () => {
-    isClosed = true;
-  });
-  return {
-    remote: port2,
-    local: {
-      post: (frame, transfer) => postToWorker(port1, frame, transfer),
-      drain: () => {
-        for (let next = receiveMessageOnPort(port1); next; next = receiveMessageOnPort(port1)) receive(next.message);
-      },
-      keepProcessAlive: (keeps) => (keeps ? port1.ref() : port1.unref()),
-      close: () => port1.close(),
-      get isClosed() {
-        return isClosed;
-      },
-    },
   };
 }
 

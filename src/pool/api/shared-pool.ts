@@ -74,7 +74,8 @@ function registry(): Map<string, SharedPool> {
 /** A function is compared by its text, because a reloaded module makes a new one. */
 function originOf({ worker, options: given }: Recipe): unknown {
   const window = given.window && { ...given.window, by: String(given.window.by) };
-  const options = { ...given, window, policies: given.policies?.map(String) };
+  const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
+  const options = { ...given, window, serializer, policies: given.policies?.map(String) };
   if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
   const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};
   const code =

@@ -1,6 +1,7 @@
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment } from '#platform';
 import type { OpenPoolOptions, PoolOptions, Recycle } from '../../base/contract/pool-options.js';
+import { serializerRule } from '../../crew/check-worker.js';
 import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
 import {
   byteCount,
@@ -112,6 +113,7 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   name: or(text, 'rearguard'),
   spread: or(flag),
   setupData: (given) => given,
+  serializer: serializerRule,
   checkClones: (given, option) => (given === undefined ? isDevelopment() : flag(given, option)),
 });
 

@@ -115,6 +115,20 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     return true;
   }
 
+  get vacancies(): number {
+    const feed = this.pool.dispatcher.state.feeds.get(this.id);
+    return feed ? (feed.slots ?? 0) - feed.inFlight - feed.queue.ready : 0;
+  }
+
+  get hasOutcomesTaken(): boolean {
+    const feed = this.pool.dispatcher.state.feeds.get(this.id);
+    return feed !== undefined && feed.done + feed.failed > feed.unconsumed + feed.untold;
+  }
+
+  get isAborted(): boolean {
+    return this.request.signal?.aborted === true;
+  }
+
   get stopSignal(): AbortSignal {
     this.stopper ??= new AbortController();
     return this.stopper.signal;

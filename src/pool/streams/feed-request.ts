@@ -22,10 +22,10 @@ import type { KeptStream, MakeSink, StreamJournal } from './stream-journal.js';
 /** Starts the scheduler of a `fromThread`, in a thread or inline. */
 const startScheduler: StartScheduler = (thread, data, patience, events) =>
   thread.kind === 'inline'
-    ? inlineScheduler({ ...patience, tasks: thread.tasks, data, clock: rxjsClock }, events)
+    ? inlineScheduler({ ...patience, ...thread, data, clock: rxjsClock }, events)
     : schedulerThread({ ...patience, source: thread, data, clock: fairClock }, events);
 
-/** On what `pullFrom` returns: its source. A pool right behind it reads that itself, so that a drain loses nothing. */
+/** On a scheduler that has its own source, as what `pullFrom` returns. A pool reads that itself, so that a drain loses nothing. */
 export const SOURCE: unique symbol = Symbol('source');
 
 /** Where the results of a stream go, and in which form. */
@@ -64,6 +64,11 @@ export function sourceFor<T>(
   );
 }
 
+/** Returns what follows the results of a stream. The source of a queue on a server does so as a journal does. */
+export function journalOf({ journal }: { readonly journal?: unknown }, open?: object): StreamJournal | undefined {
+  return (journal ?? (open && 'follow' in open ? open : undefined)) as StreamJournal | undefined;
+}
+
 /** Like `streamOf`, for a source instead of a scheduler. */
 export function streamFrom<T, R>(
   open: OpenSource<T>,
@@ -83,7 +88,7 @@ export function streamFrom<T, R>(
   const queue = { ranked: priority !== undefined, keyed: key !== undefined, ordered, routing };
   const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf, transferTask });
   const stream = { scheduler, open, options, crew } as unknown as KeptStream;
-  const begin = (options.journal as StreamJournal | undefined)?.follow(stream);
+  const begin = journalOf(options, open)?.follow(stream);
   return ({ inContext, isMission, ended, ...consumer }) => {
     const kept = begin?.();
     return {

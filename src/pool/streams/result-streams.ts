@@ -8,10 +8,9 @@ import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } fro
 import { mapOptions } from '../options/routing-option-rules.js';
 import { type CrewLimits, fitToWindows } from '../options/window-option-rules.js';
 import type { FeedRequest, PoolCore } from '../pool-types.js';
-import { type Destination, streamFrom, streamOf, writtenStream } from './feed-request.js';
+import { type Destination, journalOf, sourceFor, streamFrom, streamOf, writtenStream } from './feed-request.js';
 import { PausableObservable } from './pausable-observable.js';
 import { type BeginIteration, ResultIterator } from './result-iterator.js';
-import type { StreamJournal } from './stream-journal.js';
 import { createTransformStream } from './transform-stream.js';
 
 /** Creates streams of results on a pool. All options are checked before a method returns. */
@@ -57,8 +56,9 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
       stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) })),
     iteration(core, scheduler, options) {
       const checkedOptions = checked(options);
-      const results = new ResultIterator<never>(begin(core, of(scheduler, checkedOptions)));
-      return (journalOf(checkedOptions)?.withPipes(results) as typeof results | undefined) ?? results;
+      const open = sourceFor(scheduler, checkedOptions.overflow);
+      const results = new ResultIterator<never>(begin(core, streamFrom(open, checkedOptions, pool, scheduler)));
+      return (journalOf(checkedOptions, open)?.withPipes(results) as typeof results | undefined) ?? results;
     },
     transform<T, R, P>(core: PoolCore, options: SolveOptions<T, R, P, unknown> | undefined) {
       const checkedOptions = checked(options);
@@ -70,8 +70,6 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
     },
   };
 }
-
-const journalOf = ({ journal }: { readonly journal?: unknown }) => journal as StreamJournal | undefined;
 
 type Request = (to: Destination) => FeedRequest;
 

@@ -1,6 +1,7 @@
 import type { OpenSource } from '../../base/contract/source.js';
 import type { FeedId } from '../../base/contract/task.js';
 import type { HoldingIterator } from '../../base/interop/held.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
 import type { CheckedWorker } from '../../crew/check-worker.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { ResultConsumer } from '../../results/make-sink.js';
@@ -21,7 +22,11 @@ export interface KeptStream {
   readonly open: OpenSource<unknown>;
   readonly options: CheckedSolveOptions<unknown, unknown>;
   /** The options of its pool. Without `worker`, the workers are on the hosts with this name. */
-  readonly crew: { readonly worker?: CheckedWorker; readonly name?: string };
+  readonly crew: {
+    readonly worker?: CheckedWorker;
+    readonly name?: string;
+    readonly serializer?: Serializer | undefined;
+  };
 }
 
 /** Makes the sink for a consumer and the options of its stream. */

@@ -45,7 +45,7 @@ export type StartScheduler = (
  * **Errors** The run ends with a `SourceError` that has the original error as its `cause`, after the tasks that were
  * received before are finished. This happens if
  * - `tasks` or its iterator throws,
- * - a task cannot be cloned,
+ * - a task cannot be cloned, or the serializer throws,
  * - the thread cannot be started or is not ready within the pool's `startTimeout`,
  * - the thread is lost: it exits, has an uncaught error or runs out of memory.
  *
@@ -55,7 +55,7 @@ export type StartScheduler = (
  * bundlers, or if the thread needs options of its own, a function without parameters that starts it: `() => new
  * Worker(new URL('./tasks.worker.js', import.meta.url), { type: 'module' })`. For tests, what `exposeScheduler` returned:
  * it runs on the current thread, and tasks and data are cloned all the same.
- * @param data - the argument for `tasks`; any value that can be cloned.
+ * @param data - the argument for `tasks`; any value that can be cloned. No serializer gets it.
  * @returns a scheduler that can be used for several runs: each run starts a new thread. In the quorum it is `starting`
  * until the thread is ready, `busy` while it owes tasks, `idle` while no tasks are requested, `stopping` until its
  * thread has ended, then `stopped`. If the thread dies, it is `lost`.
@@ -79,10 +79,6 @@ export function openThread<T>(
   const thread = checkThread(worker, workerProtocols);
   return (sink, patience) =>
     start
-      ? new ThreadSource(
-          sink,
-          (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events),
-          patience?.stage,
-        )
+      ? new ThreadSource(sink, (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events), patience)
       : failedSource(sink, new SourceError('nobody can start a thread for this scheduler'));
 }

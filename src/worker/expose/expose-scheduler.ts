@@ -1,8 +1,11 @@
-import { exit, later, leave, listen } from '#worker-platform';
+import { exit, later, leave, listen, now } from '#worker-platform';
 import type { MakeTasks, SchedulerModule } from '../../base/contract/thread-scheduler.js';
 import { unpack } from '../../base/serialization/pack-values.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
 import type { SchedulerDownFrame } from '../../base/wire/scheduler-frames.js';
+import { serializerOf } from '../call-hook.js';
 import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
+import { checkHooks } from './check-hooks.js';
 import { exposeRole, requireFunction } from './expose-role.js';
 
 /**
@@ -28,32 +31,40 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * @typeParam D - the data that `tasks` receives.
  * @param tasks - makes the tasks. It is called once for each run, in a new thread, with a copy of the `data` of `fromThread`. If it or its iterator throws, the run ends with a `SourceError`
  * after all tasks sent before are finished.
+ * @param options - `serializer` is that of the pool, if it has one. If they disagree, the run ends with an `OptionError`.
  * @returns the scheduler as a value. Export it, so that `WorkerOf<typeof import('./tasks.worker.js')>` can infer the types, and so that a test can pass it to
  * `fromThread` instead of the URL, to run it without a thread.
  *
- * @throws TypeError: `tasks` is not a function. Error: it was called too late, as with `exposeSolver`.
+ * @throws TypeError: `tasks` is not a function, or `options` has something other than a serializer. Error: it was called too late, as with `exposeSolver`.
  *
  * On the main thread, and in a thread that no run started (of a test runner, for example), this function only returns the scheduler.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/notes.worker.ts}
  */
-export function exposeScheduler<T, D = unknown>(tasks: MakeTasks<T, D>): SchedulerModule<T, D> {
+export function exposeScheduler<T, D = unknown>(
+  tasks: MakeTasks<T, D>,
+  options: { readonly serializer?: Serializer | undefined } = {},
+): SchedulerModule<T, D> {
   requireFunction('exposeScheduler', tasks);
-  exposeRole(
-    'schedule',
-    (port, data, checks) => begin(tasks as MakeTasks<unknown, never>, port, unpack(data), checks),
-    exposeScheduler,
-  );
-  return { tasks };
+  checkHooks(options, ['serializer']);
+  const module = { tasks, serializer: serializerOf(options) };
+  exposeRole('schedule', (port, data, checks) => begin(module, port, unpack(data), checks), exposeScheduler);
+  return module;
 }
 
-function begin(tasks: MakeTasks<unknown, never>, port: unknown, data: unknown, checkClones: boolean): void {
+function begin(
+  { tasks, serializer }: SchedulerModule<unknown, never>,
+  port: unknown,
+  data: unknown,
+  checkClones: boolean,
+): void {
   const wire = listen<SchedulerDownFrame, unknown>(port, (frame) => runtime.receive(frame));
   const runtime = new SchedulerRuntime(tasks, data, {
     post: wire.post,
     checkClones,
-    now: () => performance.now(),
+    serializer,
+    now,
     later,
     leave: () => leave(wire),
     exit: () => exit(wire),

@@ -2,6 +2,7 @@ import {
   afterMicrotasks,
   captureOutput,
   clockOrigin,
+  compileRecord,
   createSpinWait,
   exit,
   heapLimitMb,
@@ -13,6 +14,7 @@ import {
 } from '#worker-platform';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
 import { unpack } from '../../base/serialization/pack-values.js';
+import { ReaderCache } from '../../base/serialization/reader-cache.js';
 import type { Packed } from '../../base/serialization/value-format.js';
 import { unpackDown } from '../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../base/wire/handshake.js';
@@ -40,7 +42,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  *
  * @param solve - solves one task: `(task, context) => result`. It may be async, and it may give several results: see `Several`. If it throws, the task fails, not the worker.
  * @param hooks - `setup(data)` runs before the first task, with the pool's `setupData`. `onBroadcast(message)` runs for each message that the pool broadcasts.
- * `teardown()` runs whenever the worker stops in an orderly way. All hooks may be async.
+ * `teardown()` runs whenever the worker stops in an orderly way. All hooks may be async. `serializer` is that of the pool, if it has one.
  * @returns the solver as a value. Export it, so that `WorkerOf<typeof import('./solve.worker.js')>` can infer the types of task and
  * result, and so that a test can run it without a thread.
  *
@@ -68,7 +70,8 @@ export function exposeModule(module: SolverModule<unknown, unknown>, call: unkno
 function begin(module: SolverModule<unknown, unknown>, port: unknown, sent: WorkerInit): number | undefined {
   if (sent.spread && !module.isForeign)
     throw new TypeError('spread must be left out, because the worker calls exposeSolver: write ([a, b]) => … there');
-  const wire = listen<unknown, unknown>(port, (message) => runtime.receive(unpackDown(message)));
+  const cache = new ReaderCache(compileRecord);
+  const wire = listen<unknown, unknown>(port, (message) => runtime.receive(unpackDown(message, cache)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
   const captured = captureOutput?.(module, welcome.logs, wire.post);
   const runtime = new SolverRuntime({ ...module, ...captured?.module }, welcome, {
@@ -85,5 +88,5 @@ function begin(module: SolverModule<unknown, unknown>, port: unknown, sent: Work
   });
   wire.beforeClose?.(() => runtime.close());
   runtime.start();
-  return heapLimitMb();
+  return sent.reportsHeapLimit ? heapLimitMb() : undefined;
 }

@@ -10,6 +10,7 @@ import { type EmitterPort, Quota, type ResultEmitter } from './result-emitter.js
 export interface MultiResultRunner {
   /** Sends all buffered answers now. */
   flushNow(): void;
+  readonly isWriting: () => boolean;
   /** Takes a result. Throws if it cannot be cloned. */
   part(lease: LeaseId, index: number, value: unknown): void;
   /** Ends a task successfully. It has given all its results. */
@@ -69,6 +70,7 @@ export class MultiResultTasks {
     return {
       now: () => env.now(),
       credit: () => creditOf(task.worker.leaseFile?.marks() ?? task.worker.block, task.place, lease),
+      isWriting: runner.isWriting,
       part(value) {
         try {
           runner.part(lease, given++, value);

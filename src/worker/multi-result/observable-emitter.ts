@@ -64,9 +64,9 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
       );
     }
     try {
-      const { isSpent } = this.quota;
-      const result = isSpent ? this.port.snapshot(value, this.buffered.length - this.head) : value;
-      if (isSpent) this.bytes += bytesOf(result);
+      const waits = this.quota.isSpent || this.head < this.buffered.length || this.port.isWriting();
+      const result = waits ? this.port.snapshot(value, this.buffered.length - this.head) : value;
+      if (waits) this.bytes += bytesOf(result);
       this.buffered.push(result);
     } catch (error) {
       return this.error(error);
@@ -112,6 +112,7 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
   }
 
   private drain(): void {
+    if (this.port.isWriting()) return this.port.pause(() => this.over || this.drain());
     while (this.head < this.buffered.length && !this.quota.isSpent && !this.over) {
       const value = this.buffered[this.head];
       this.buffered[this.head++] = undefined;

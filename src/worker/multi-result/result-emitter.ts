@@ -4,6 +4,8 @@ export interface EmitterPort {
   now(): number;
   /** The credit in shared memory, or 0. It also grows during a loop that lets no frame in. */
   credit(): number;
+  /** Whether a result is half written, and one of its getters runs. Nothing may be sent then. */
+  isWriting(): boolean;
   /** Sends a result, or calls `giveUp` if it cannot be cloned. The emitter has checked its quota. */
   part(value: unknown): void;
   /** Copies a result that has to wait behind `ahead` others. Throws if it cannot be cloned. */

@@ -5,10 +5,12 @@ import { isThenable } from '../../base/interop/is-thenable.js';
 import { iteratorFrom } from '../../base/interop/iterator-protocol.js';
 import { cloneError } from '../../base/serialization/clone-error.js';
 import { toMove } from '../../base/serialization/pack-values.js';
+import { encodeWith, type Serializer } from '../../base/serialization/serializer.js';
 import type { Packed } from '../../base/serialization/value-format.js';
 import { ValueWriter } from '../../base/serialization/value-writer.js';
 import { encodeError } from '../../base/wire/encode-error.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../base/wire/scheduler-frames.js';
+import { type Sample, sampleOf } from '../../base/wire/serializer-sample.js';
 import { TimeSlice } from '../../platform/time-slice.js';
 import type { ThreadEnv } from '../thread-env.js';
 import { unwrapTransfer } from '../transfer.js';
@@ -19,6 +21,7 @@ export interface SchedulerEnv extends Pick<ThreadEnv, 'now' | 'later' | 'leave' 
   post(message: SchedulerUpFrame | Packed, transfer?: TransferList): void;
   /** Whether tasks are checked for values that cloning would silently change. */
   readonly checkClones: boolean;
+  readonly serializer?: Serializer | undefined;
 }
 
 type Failure = { readonly thrown: unknown } | undefined;
@@ -47,7 +50,9 @@ export class SchedulerRuntime {
 
   /** Calls `tasks`, then reports `ready`. The first task is pulled only after a request. */
   start(): void {
+    let sample: Sample;
     try {
+      sample = sampleOf(this.env.serializer, 'worker');
       // In `rows(table, pageSize = 100)` the second parameter means something else.
       const signal = this.make.length > 1 ? this.stopper.signal : undefined;
       this.puller = this.open(this.make(this.data as never, signal as AbortSignal));
@@ -55,7 +60,7 @@ export class SchedulerRuntime {
       return this.leave('ended', { thrown });
     }
     this.phase = 'open';
-    this.env.post({ type: 'ready' });
+    this.env.post({ type: 'ready', sample });
   }
 
   receive(frame: SchedulerDownFrame): void {
@@ -85,7 +90,7 @@ export class SchedulerRuntime {
     try {
       const moved = toMove(list);
       if (moved) this.flush();
-      this.writer.write(value, moved);
+      this.writer.write(encodeWith(this.env.serializer, value), moved);
       if (moved || this.writer.hasNatives) this.flush(moved);
     } catch (error) {
       this.flush();

@@ -1,11 +1,12 @@
 import { type OpenPoolOptions, openPool, RearguardError, workerPool } from 'rearguard';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
-import { asyncScheduler, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
-import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { firstValueFrom, lastValueFrom, toArray } from 'rxjs';
+import { afterEach, expect, test } from 'vitest';
 import { ADDONS, type AddonTable } from '../../../src/pool/addons/eager-addons.js';
 import { ADDONS as LAZY } from '../../../src/pool/addons/lazy-addons.js';
 import { takeAddonsFrom } from '../../../src/pool/addons/pool-addons.js';
 import { counted } from '../../support/pipes.js';
+import { withoutStall } from '../../support/without-stall.js';
 
 afterEach(() => takeAddonsFrom(ADDONS));
 
@@ -110,11 +111,7 @@ test('a stream takes as many tasks as it would with its add-on, so a close finis
   const { pool, ends } = await started({ queueCapacity: 3 });
   const endless = counted(Number.POSITIVE_INFINITY);
   const short = pool.map(['a', 'b'], { key: () => 1 });
-  // A generator that seems slow is paused before the queue is full.
-  const clock = vi.spyOn(asyncScheduler, 'now').mockReturnValue(asyncScheduler.now());
-  onTestFinished(() => clock.mockRestore());
-  const long = pool.map(endless as never, { key: () => 1 }).catch(() => undefined);
-  clock.mockRestore();
+  const long = withoutStall(() => pool.map(endless as never, { key: () => 1 })).catch(() => undefined);
   const closed = pool.close();
   ends.keys?.arrive();
   expect(await short).toEqual(['A', 'B']);

@@ -4,6 +4,7 @@ import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { all, expectConservation, latest, until } from '../../support/mission.js';
+import { withoutStall } from '../../support/without-stall.js';
 import { settled } from '../scheduler/settled.js';
 
 const pools: Pool<number, number>[] = [];
@@ -65,11 +66,10 @@ describe('pause()', () => {
     const { pool, begun, letGo } = held({ queueCapacity: 3 });
     pool.pause();
     let pulled = 0;
-    const endless = pool
-      .solve(function* () {
-        for (;;) yield pulled++;
-      })
-      .subscribe();
+    const endless$ = pool.solve(function* () {
+      for (;;) yield pulled++;
+    });
+    const endless = withoutStall(() => endless$.subscribe());
     const call = pool.run(77);
     await settled();
     expect({ pulled, begun }).toEqual({ pulled: 4, begun: [] });

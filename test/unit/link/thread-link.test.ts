@@ -106,6 +106,7 @@ vi.mock('#platform', () => ({
     };
   },
   warnOnce: () => undefined,
+  compileRecord: undefined,
   openChannel: (receive: (frame: unknown) => void) => {
     const { current } = thread;
     if (current) current.receive = receive;

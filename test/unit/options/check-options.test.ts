@@ -75,6 +75,7 @@ const POOL_DEFAULTS = {
   name: 'rearguard',
   spread: undefined,
   setupData: undefined,
+  serializer: undefined,
   checkClones: true,
 };
 
@@ -170,6 +171,7 @@ describe('good options', () => {
       name: 'solvers',
       spread: true,
       setupData: { level: 3 },
+      serializer: { encode: String, decode: String },
       checkClones: false,
     };
     expect(pool(given)).toStrictEqual(given);
@@ -257,7 +259,7 @@ const DELAY =
   'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, policies, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, setupData, checkClones';
+  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, policies, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, setupData, serializer, checkClones';
 const SOLVE_NAMES =
   'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onOutcome, payload';
 

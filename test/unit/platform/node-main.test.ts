@@ -3,6 +3,7 @@ import process, { getActiveResourcesInfo } from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { afterEach, describe, expect, it } from 'vitest';
 import { background, clockOrigin, isDevelopment, now } from '#platform';
+import * as workerClock from '../../../src/platform/node/worker-clock.js';
 
 const timers = (): number => getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 
@@ -14,6 +15,13 @@ describe('the clock of this thread', () => {
     const before = now();
     const [there] = await once(new Worker(tell, { eval: true }), 'message');
     const told = there.now + (there.origin - clockOrigin());
+    expect(told).toBeGreaterThan(before - 1);
+    expect(told).toBeLessThan(now() + 1);
+  });
+
+  it('can be told from the clock that workers use', () => {
+    const before = now();
+    const told = workerClock.now() + (workerClock.clockOrigin() - clockOrigin());
     expect(told).toBeGreaterThan(before - 1);
     expect(told).toBeLessThan(now() + 1);
   });

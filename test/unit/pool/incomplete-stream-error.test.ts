@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
+import { withoutStall } from '../../support/without-stall.js';
 
 const twice = inlineWorker((n: number) => n * 2);
 const pool = (options = {}) => openPool(twice, { size: 2, queueCapacity: 20, ...options });
@@ -122,14 +123,11 @@ describe('a pool that is closed while a stream is on', () => {
   test('ends in the error of its scheduler where that had failed before', async () => {
     const own = pool();
     own.pause();
-    const ended = taken(
-      own.solve(
-        (function* () {
-          yield 1;
-          throw new Error('broken');
-        })(),
-      ),
-    );
+    function* broken(): Generator<number> {
+      yield 1;
+      throw new Error('broken');
+    }
+    const ended = withoutStall(() => taken(own.solve(broken())));
     await own.close();
     expect((await ended).error).toMatchObject({ name: 'SourceError' });
   });
@@ -143,7 +141,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
   const close = async (scheduler: Scheduler<number>): Promise<Report> => {
     const own = pool({ size: 1, queueCapacity: 1 });
     own.pause();
-    const ended = taken(own.solve(scheduler));
+    const ended = withoutStall(() => taken(own.solve(scheduler)));
     await own.close();
     return ended;
   };

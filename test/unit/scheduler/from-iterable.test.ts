@@ -135,7 +135,7 @@ describe('fromIterable', () => {
 describe('closing an iterable', () => {
   it('calls return() exactly once, however often it is closed', () => {
     const { iterable, facts } = counting();
-    const run = record(fromIterable(iterable));
+    const run = record(fromIterable(iterable, new ManualEnv()));
     run.request(2);
     run.close();
     run.close();

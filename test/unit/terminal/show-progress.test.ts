@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { BehaviorSubject } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
 import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/terminal.js';
@@ -45,7 +45,9 @@ const terminal = (columns: number, colors = false): Fake => screen({ isTTY: true
 
 function shown(to: ProgressScreen, options: ProgressOptions = {}, first: PoolStatus = RUNNING) {
   const status$ = new BehaviorSubject(first);
-  return { status$, progress: showProgress({ status$ }, { screen: to, ...options }) };
+  const progress = showProgress({ status$ }, { screen: to, ...options });
+  onTestFinished(() => progress.end());
+  return { status$, progress };
 }
 
 beforeEach(() => {
@@ -188,6 +190,17 @@ describe('the board', () => {
     expect(stripVTControlCharacters(to.written.slice(before).join('')).split('\n')[0]).toBe('of somebody else');
     expect(to.written.slice(before).join('')).toContain('41 %');
     progress.end();
+  });
+
+  it('makes room for a warning before Node prints it, and leaves no listener', () => {
+    const [to, before] = [terminal(80), process.listeners('warning')];
+    const { progress } = shown(to);
+    vi.advanceTimersByTime(1_000);
+    to.written.length = 0;
+    process.listeners('warning')[0]?.(new Error('a warning'));
+    expect(to.written.join('')).toContain('\u001b[2K');
+    progress.end();
+    expect(process.listeners('warning')).toEqual(before);
   });
 
   it('waits for a mission that has not begun', () => {

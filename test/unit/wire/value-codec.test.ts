@@ -1,17 +1,23 @@
 import { deepStrictEqual } from 'node:assert';
-import { createSecretKey } from 'node:crypto';
+import { createSecretKey, X509Certificate } from 'node:crypto';
+import { BlockList, SocketAddress } from 'node:net';
 import { createHistogram } from 'node:perf_hooks';
+import { rootCertificates } from 'node:tls';
+import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
-import { detach, snapshot, toMove, unpack, unpackAll } from '../../../src/base/serialization/pack-values.js';
+import { describe, expect, it, vi } from 'vitest';
+import { detach, pack, snapshot, toMove, unpack } from '../../../src/base/serialization/pack-values.js';
+import { ReaderCache } from '../../../src/base/serialization/reader-cache.js';
 import type { CloneRules } from '../../../src/base/serialization/value-format.js';
+import { ValueReader } from '../../../src/base/serialization/value-reader.js';
 import { ValueWriter } from '../../../src/base/serialization/value-writer.js';
+import { compileRecord } from '../../../src/platform/node/compile-record.js';
+import { partsOf } from '../../support/parts-of.js';
 import { runs } from '../../support/property-runs.js';
 
 /** Sends values in one message, and leaves out those that are refused. */
-function together<V>(values: readonly V[]): V[] {
-  const writer = new ValueWriter({});
+function together<V>(values: readonly V[], cache?: ReaderCache, writer = new ValueWriter({})): V[] {
   for (const value of values) {
     try {
       writer.write(value);
@@ -19,7 +25,10 @@ function together<V>(values: readonly V[]): V[] {
       // The others must not notice.
     }
   }
-  return unpackAll(detach(writer.take())) as V[];
+  const reader = new ValueReader(detach(writer.take()), cache);
+  const arrived: unknown[] = [];
+  while (!reader.isAtEnd) arrived.push(reader.read());
+  return arrived as V[];
 }
 const copy = <V>(value: V, rules: CloneRules = {}): V => snapshot('task', value, rules) as V;
 
@@ -41,7 +50,7 @@ const text = fc.oneof(
 /** Few keys, so that records often have those of the one before, or nearly. */
 const record = fc.dictionary(
   fc.constantFrom('a', 'b', '1'),
-  fc.oneof(fc.double(), text, fc.constantFrom(null, {}, [])),
+  fc.oneof(fc.double(), text, fc.constantFrom(null, undefined, true, 1n, 'long'.repeat(5_000), {}, [])),
 );
 
 describe('values in one message', () => {
@@ -58,10 +67,78 @@ describe('values in one message', () => {
     );
   });
 
+  it('keep texts that come again, also after a value that was refused or written twice', () => {
+    // Many of these have the same slot.
+    const word = fc.string({ unit: fc.constantFrom('a', 'b', 'Ā'), maxLength: 6 });
+    const value = fc.record(
+      { a: word, b: fc.oneof(word, fc.array(word), fc.constant(Symbol())) },
+      { noNullPrototype: true },
+    );
+    const writer = new ValueWriter({});
+    fc.assert(
+      fc.property(fc.array(value, { maxLength: 60, size: 'max' }), (sent) => {
+        expect(together(sent, undefined, writer)).toStrictEqual(sent.filter(({ b }) => typeof b !== 'symbol'));
+      }),
+      runs(500),
+    );
+  });
+
   it.each([8, 100_000])('share no object and no buffer of %i bytes', (size) => {
     const parts = { options: {}, buffer: new ArrayBuffer(size), pattern: /a/, error: new Error('a') };
     const [first, second] = together([parts, { ...parts }]);
     for (const key of Object.keys(parts) as (keyof typeof parts)[]) expect(first?.[key]).not.toBe(second?.[key]);
+  });
+});
+
+describe('keys that come often', () => {
+  const often = <V>(value: V): V[] => new Array(120).fill(value);
+
+  it.each([
+    ['generated code', compileRecord],
+    ['no generated code', () => undefined],
+  ])('give the same objects with %s', (_how, compile) => {
+    const awkward = ['__proto__', 'constructor', '', '0', '-1', '4294967295', '"', '\\', '\u2028', '\ud800', '*/}'];
+    const fields = fc.array(fc.tuple(fc.oneof(fc.constantFrom(...awkward), text), anything), { maxLength: 5 });
+    const cache = new ReaderCache(compile);
+    fc.assert(
+      fc.property(fields, fc.boolean(), (entries, hasCycle) => {
+        const sent: Record<string, unknown> = Object.fromEntries(entries);
+        together(often(Object.fromEntries([...entries, ['last']].map(([key]) => [key, 1]))), cache);
+        sent.last = hasCycle ? [sent] : [];
+        const [arrived] = together([sent], cache) as [typeof sent];
+        deepStrictEqual(partsOf(arrived), partsOf(structuredClone(sent)));
+        expect(Object.getPrototypeOf(arrived)).toBe(Object.prototype);
+      }),
+      { ...runs(300), examples: [[[['', new Date(Number.NaN)]], false]] },
+    );
+  });
+
+  it('get no code if one is no string, or would set the prototype', () => {
+    // In Deno, Object.prototype has no `__proto__`, but a literal still knows it.
+    for (const key of ['__proto__', ['a'], 1]) expect(compileRecord(['b', key as string])).toBeUndefined();
+  });
+
+  it('reach no setter that Object.prototype gets later', () => {
+    const cache = new ReaderCache(compileRecord);
+    together([{ later: 1 }], cache);
+    Object.defineProperty(Object.prototype, 'later', { set: () => undefined, configurable: true });
+    try {
+      expect(together([{ later: 2 }], cache).map(Object.entries)).toEqual([[['later', 2]]]);
+    } finally {
+      Reflect.deleteProperty(Object.prototype, 'later');
+    }
+  });
+
+  it('get their code once, until many others have come', () => {
+    const compile = vi.fn(compileRecord);
+    const cache = new ReaderCache(compile);
+    for (const point of often({ x: 1, y: 2 })) new ValueReader(pack(point), cache).read();
+    together(often({ x: 3, y: 4 }), cache);
+    expect(compile.mock.calls).toEqual([[['x', 'y']]]);
+    const others = Array.from({ length: 600 }, (_, at) => ({ [at]: at }));
+    together(others, cache);
+    together(often({ x: 5, y: 6 }), cache);
+    expect(compile).toHaveBeenCalledTimes(2);
   });
 });
 
@@ -168,6 +245,49 @@ it('views that overlap take along only what they cover', () => {
 
 it('a histogram of Node arrives as one, although it has a field', () => {
   expect(copy(createHistogram()).percentile).toBeTypeOf('function');
+});
+
+it.for([
+  ['key', createSecretKey(Buffer.alloc(8)), 'export'],
+  ['certificate', new X509Certificate(rootCertificates[0] as string), 'verify'],
+  ['block list', new BlockList(), 'check'],
+  ['address', new SocketAddress({ port: 80 }), 'family'],
+] as const)('a %s of Node arrives as one, although it was given a field', ([, handle, member]) => {
+  expect(copy({ handle: Object.assign(handle, { note: 'mine' }) }).handle).toHaveProperty(member);
+});
+
+it.for([new Map([[1, 2]]), new Set([1]), new Date(7), new RangeError('no')])(
+  'a tag that says Object does not make a plain object of %o',
+  (value) => {
+    const sent = Object.defineProperty(Object.assign(value, { note: 'mine' }), Symbol.toStringTag, { value: 'Object' });
+    expect(copy(sent)).toStrictEqual(structuredClone(sent));
+  },
+);
+
+it('an instance whose first field is called constructor keeps its cycle', () => {
+  const sent = Object.assign(Object.create(Point.prototype), { constructor: 1 });
+  sent.self = sent;
+  const arrived = copy(sent);
+  expect(arrived.self).toBe(arrived);
+});
+
+it('a loss is found behind a map of many dates', () => {
+  const dates = new Map(Array.from({ length: 4_000 }, (_, at) => [at, new Date(at)]));
+  expect(() => copy([dates, { [Symbol()]: 1 }], { checkClones: true })).toThrow('task[1] has only symbols as keys');
+});
+
+it('a loop that packs values keeps none of their memory', () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const used = (): number => {
+    // The second collection waits until the first has freed the buffers.
+    collect();
+    collect();
+    return process.memoryUsage().arrayBuffers;
+  };
+  const before = used();
+  for (let count = 0; count < 1_000; count++) pack(new ArrayBuffer(10_000));
+  expect(used() - before).toBeLessThan(5_000_000);
 });
 
 it('a Buffer stays one, wherever it is, and takes nothing of its pool along', () => {

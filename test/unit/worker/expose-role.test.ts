@@ -29,6 +29,6 @@ test.each([
   ['(a function)', () => undefined],
 ])('exposeSolver refuses the hook %s', (name, hooks) => {
   expect(() => exposeSolver((task: number) => task, hooks as never)).toThrow(
-    new TypeError(`unknown hook ${name}: did you mean { setup, teardown, onBroadcast }?`),
+    new TypeError(`unknown hook ${name}: did you mean { setup, teardown, onBroadcast, serializer }?`),
   );
 });

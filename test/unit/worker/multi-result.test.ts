@@ -228,6 +228,25 @@ describe('credit', () => {
     expect(failure(worker).message).toContain('256 MiB of results ahead');
   });
 
+  it.each([0, 1])('keeps results whole if a getter of one makes the Observable of task %i emit and end', async (at) => {
+    const sources = [new Subject<unknown>(), new Subject<unknown>()];
+    const worker = new WorkerByHand((index: number) => sources[index], { concurrency: 2 }).start();
+    worker.receive(task(0, 0), task(1, 1));
+    await play(worker);
+    const inner = ['inner'];
+    const get = (): string => {
+      sources[at]?.next(inner);
+      sources[at]?.complete();
+      inner[0] = 'changed';
+      return 'outer';
+    };
+    sources[0]?.next(Object.defineProperty({}, 'late', { get, enumerable: true }));
+    await play(worker);
+    const sent = worker.said.flatMap((frame) => (frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : []));
+    expect(sent).toEqual([{ late: 'outer' }, ['inner']]);
+    expect(said(worker).at(-1)).toBe(`${at}.`);
+  });
+
   it('lets an Observable be a little ahead for ever', async () => {
     const source$ = new Subject<number>();
     const worker = new WorkerByHand(() => source$).start();

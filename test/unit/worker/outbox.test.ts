@@ -30,8 +30,10 @@ class Line {
     this.outbox.result(this.attempt(lease), value, true);
   }
 
-  receive(count = Number.POSITIVE_INFINITY): void {
-    for (const message of this.underWay.splice(0, count)) this.frames.push(...this.reader.receive(message));
+  receive(count = Number.POSITIVE_INFINITY, isTogether = false): void {
+    const messages = this.underWay.splice(0, count);
+    for (const [at, message] of messages.entries())
+      this.frames.push(...this.reader.receive(message, isTogether && at < messages.length - 1));
   }
 
   collect(isGone = false): void {
@@ -78,6 +80,14 @@ test('counts the time of a long task that follows tiny ones, which are timed in 
   expect(sent([0, false], [0, false], [0, false], [9, false])).toMatchObject({ ranMs: 9 });
 });
 
+test('results that travel alone, but arrive together, make one frame', () => {
+  const line = new Line();
+  for (const lease of [0, 1, 2]) line.result(lease, new ArrayBuffer(2 ** 14));
+  expect(line.underWay).toHaveLength(3);
+  line.receive(3, true);
+  expect(line.frames).toMatchObject([{ leases: 0, values: { length: 3 } }]);
+});
+
 test('what waits is found at the second look, not at the first', () => {
   const line = new Line();
   line.result(0, 'a');
@@ -86,6 +96,17 @@ test('what waits is found at the second look, not at the first', () => {
   expect(line.entries).toEqual([]);
   line.collect();
   expect(line.entries).toEqual([[0, 'a']]);
+});
+
+test('a worker that still adds answers is left alone until the third look', () => {
+  const line = new Line();
+  const found = ['a', 'b', 'c'].map((value, lease) => {
+    line.result(lease, value);
+    line.outbox.publish();
+    line.collect();
+    return line.entries.length;
+  });
+  expect(found).toEqual([0, 0, 1]);
 });
 
 test('nothing is collected that the worker writes over while it is copied', () => {
@@ -119,7 +140,7 @@ const value = fc.oneof(
 const kind = fc.constantFrom('result', 'result', 'result', 'failure', 'part', 'progress');
 const step = fc.oneof(
   fc.record({ kind, value, gap: fc.constantFrom(1, 1, 1, 2) }),
-  fc.constantFrom('publish', 'publish', 'collect', 'collect', 'flush', 'receive'),
+  fc.constantFrom('publish', 'publish', 'collect', 'collect', 'flush', 'receive', 'together'),
 );
 
 test.each(['goes on', 'dies'])(
@@ -133,6 +154,7 @@ test.each(['goes on', 'dies'])(
       for (const step of steps) {
         if (step === 'collect') line.collect();
         else if (step === 'receive') line.receive(1);
+        else if (step === 'together') line.receive(4, true);
         else if (typeof step === 'string') outbox[step]();
         else {
           lease += step.gap;

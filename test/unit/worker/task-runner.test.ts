@@ -241,6 +241,22 @@ test('a task that blocks does not hide the results before it from the link', () 
   expect(worker.words.slice(1)).toEqual(['2=long']);
 });
 
+test.each([
+  [{ patienceMs: 100, shared: createSharedBuffer() }, [24, 6]],
+  [{ patienceMs: 99, shared: createSharedBuffer() }, [6, 6, 6, 6, 6]],
+  [{ patienceMs: 100, shared: undefined }, [6, 6, 6, 6, 6]],
+])('frames get in every 5 ms, and answers wait up to 20 ms if the pool allows it (%#)', (welcome, sizes) => {
+  const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { welcome }).start();
+  worker.receive(tasks(0, ...Array(30).keys()));
+  const turns = [worker.now];
+  while (worker.now < 30) {
+    worker.turn();
+    turns.push(worker.now);
+  }
+  expect(turns).toEqual([6, 12, 18, 24, 30]);
+  expect(worker.outcomes.map(({ values }) => values.length)).toEqual(sizes);
+});
+
 test('a task that could not be sent fails in its turn, and is not begun', async () => {
   const first = gate();
   const worker = new WorkerByHand(() => first.promise).start();

@@ -73,6 +73,8 @@ export function showProgress(pool: Watched, options?: ProgressOptions): Progress
   };
   const begin = (): void => {
     beganAt = performance.now();
+    // Node prints a warning at the cursor, where the next drawing would erase it.
+    if (surface.isLive) process.prependListener('warning', surface.clear);
     const scheduleDraw = (ms: number): void => {
       timer = setTimeout(() => {
         draw();
@@ -85,6 +87,7 @@ export function showProgress(pool: Watched, options?: ProgressOptions): Progress
     if (ended) return;
     ended = true;
     clearTimeout(timer);
+    process.off('warning', surface.clear);
     subscription.unsubscribe();
     if (clear) surface.clear();
     else if (status && beganAt !== undefined) surface.draw([lastLine(status, scene())]);

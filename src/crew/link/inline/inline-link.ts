@@ -39,6 +39,7 @@ export interface InlineLinkConfig {
   readonly faults?: readonly LinkFault[] | undefined;
   readonly reportsMemory?: boolean | undefined;
   readonly recycleOn?: WorkerInit['recycleOn'];
+  readonly sample?: WorkerInit['sample'];
   readonly checkClones?: boolean | undefined;
 }
 
@@ -119,6 +120,7 @@ class InlineLink implements Link {
         clockOrigin: 0,
         reportsMemory,
         recycleOn: config.recycleOn,
+        sample: config.sample,
         checkClones,
       },
       {

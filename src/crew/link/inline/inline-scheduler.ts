@@ -2,6 +2,7 @@ import type { SchedulerLike, Subscription } from 'rxjs';
 import { captureContext } from '#platform';
 import type { MakeTasks } from '../../../base/contract/thread-scheduler.js';
 import { detach, snapshot } from '../../../base/serialization/pack-values.js';
+import type { Serializer } from '../../../base/serialization/serializer.js';
 import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/wire/scheduler-frames.js';
 import { warnOfStuckScheduler } from '../../../platform/stuck-scheduler.js';
 import { SchedulerRuntime } from '../../../worker/scheduler/scheduler-runtime.js';
@@ -10,6 +11,8 @@ import { soon } from './simulated-channel.js';
 
 export interface InlineSchedulerConfig {
   readonly tasks: MakeTasks<unknown, never>;
+  /** That of the scheduler, not of the pool. */
+  readonly serializer?: Serializer | undefined;
   readonly data: unknown;
   readonly stopTimeout: number;
   readonly checkClones?: boolean | undefined;
@@ -22,7 +25,7 @@ export interface InlineSchedulerConfig {
  * If it cannot be released in time, it is abandoned: there is no thread to terminate.
  */
 export function inlineScheduler(config: InlineSchedulerConfig, events: SchedulerThreadEvents): SchedulerThread {
-  const { tasks, data, stopTimeout, clock, checkClones = false } = config;
+  const { tasks, serializer, data, stopTimeout, clock, checkClones = false } = config;
   let stopTimer: Subscription | undefined;
   let isGone = false;
   const gone = (): void => {
@@ -38,6 +41,7 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
       soon(() => isGone || events.frame(copy));
     },
     checkClones,
+    serializer,
     now: () => clock.now(),
     later: (work) => soon(() => inContext(work)),
     leave: () => soon(gone),

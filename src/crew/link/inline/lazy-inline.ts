@@ -4,7 +4,7 @@ import type { RunningLease } from '../../../base/wire/shared-lease-state.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
-import type { threadsJsValues as eagerValues } from './eager-inline.js';
+import type { registeredSerializer as eagerSerializer } from './eager-inline.js';
 import type { InlineLinkConfig } from './inline-link.js';
 import type { InlineSchedulerConfig } from './inline-scheduler.js';
 import type { OpenBridge } from './threads-js-bridge.js';
@@ -42,14 +42,14 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
 /** Loads what runs the worker runtime for a thread of threads.js. */
 export async function loadBridge(): Promise<OpenBridge> {
   const runtime = await import('./eager-inline.js');
-  values = runtime.threadsJsValues;
+  serializerOf = runtime.registeredSerializer;
   return runtime.loadBridge();
 }
 
-let values: typeof eagerValues;
+let serializerOf: typeof eagerSerializer;
 
 /** In a page, no worker of threads.js is ready before `loadBridge` has ended. */
-export const threadsJsValues: typeof eagerValues = (terms, unreadable) => values(terms, unreadable);
+export const registeredSerializer: typeof eagerSerializer = (spread) => serializerOf(spread);
 
 class LazyLink implements Link {
   readonly id: number;

@@ -1,5 +1,5 @@
 import type { SolverModule } from '../../../base/contract/solver.js';
-import { callHook } from '../../../worker/call-hook.js';
+import { callHook, serializerOf } from '../../../worker/call-hook.js';
 
 /**
  * Returns a promise for a call that is not made. Each call gets a new one: a shared promise would retain everything
@@ -21,6 +21,7 @@ export function stopAfterCrash(
     ...module,
     solve: (task, context) => (isDead() ? never() : solve(task, context)),
     hooks: {
+      serializer: serializerOf(hooks),
       setup: (data) => unlessDead(() => callHook(hooks, 'setup', data)),
       teardown: () => unlessDead(() => callHook(hooks, 'teardown')),
       onBroadcast: (message) => unlessDead(() => callHook(hooks, 'onBroadcast', message)),

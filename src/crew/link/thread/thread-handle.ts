@@ -64,7 +64,8 @@ export interface ThreadHandleConfig {
 
 /** What a thread reports, but never before the constructor of its handle has returned. */
 export interface ThreadHandleEvents<Up> {
-  frame(frame: Up): void;
+  /** For `hasMore`, see `WorkerCarrier.openChannel`. */
+  frame(frame: Up, hasMore?: boolean): void;
   /** The thread has ended, and its last frame was reported. `gone` follows. */
   drained?(): void;
   /** The thread is gone. All frames that it had sent were reported before. Nothing follows. */
@@ -106,7 +107,7 @@ export class ThreadHandle<Down, Up> {
     });
     const { carrier = THREADS, source, call } = config;
     const { local, remote } = carrier.openChannel(
-      (frame) => this.receive(frame),
+      (frame, hasMore) => this.receive(frame, hasMore),
       (cause) => this.unreadable(cause),
     );
     this.port = local;
@@ -172,7 +173,7 @@ export class ThreadHandle<Down, Up> {
   }
 
   /** Called when a frame of the thread cannot be read. */
-  unreadable(cause: unknown): void {
+  private unreadable(cause: unknown): void {
     this.isDeaf = true;
     this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
   }
@@ -201,9 +202,9 @@ export class ThreadHandle<Down, Up> {
     return this.portSent ? 'has called' : 'loads';
   }
 
-  private receive(frame: unknown): void {
+  private receive(frame: unknown, hasMore?: boolean): void {
     if (this.phase === 'gone' || this.thread?.hear?.(frame)) return;
-    if (!this.isDeaf) this.events.frame(frame as Up);
+    if (!this.isDeaf) this.events.frame(frame as Up, hasMore);
   }
 
   private async start(carrier: WorkerCarrier, remote: object): Promise<void> {

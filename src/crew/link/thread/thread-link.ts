@@ -1,9 +1,8 @@
 import type { SchedulerLike } from 'rxjs';
-import { threadsJsValues } from '#inline';
-import { clockOrigin, warnOfLowerLimit } from '#platform';
+import { clockOrigin, compileRecord, warnOfLowerLimit } from '#platform';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
-import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
 import { pack } from '../../../base/serialization/pack-values.js';
+import { ReaderCache } from '../../../base/serialization/reader-cache.js';
 import { isPacked } from '../../../base/serialization/value-format.js';
 import { ValueWriter } from '../../../base/serialization/value-writer.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
@@ -29,7 +28,6 @@ import type {
   ThreadOptions,
   WorkerSource,
 } from '../../../platform/platform-types.js';
-import type { ThreadsJsValues } from '../inline/threads-js-values.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import { lossOf, type ThreadEnd } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';
@@ -43,8 +41,6 @@ export interface ThreadLinkConfig extends Instructions {
   readonly startTimeout: number;
   readonly clock: SchedulerLike;
   readonly lingering?: LingeringThreads | undefined;
-  /** For workers of threads.js. Default: those that the program has registered. */
-  readonly serializers?: Serializers | undefined;
   /** Default: threads. */
   readonly openCarrier?: OpenCarrier | undefined;
 }
@@ -53,14 +49,15 @@ export interface ThreadLinkConfig extends Instructions {
 export function threadLinks(config: ThreadLinkConfig): OpenLink {
   const packed = { ...config, setupData: pack(config.setupData) };
   const writer = new ValueWriter(config, new Uint8Array(65_536));
-  return (id, events) => new ThreadLink(id, events, packed, writer);
+  const cache = new ReaderCache(compileRecord);
+  return (id, events) => new ThreadLink(id, events, packed, writer, cache);
 }
 
 class ThreadLink implements Link {
   readonly id: number;
   private readonly handle: ThreadHandle<unknown, unknown>;
   private readonly writer: ValueWriter;
-  private readonly answers = new AnswerReader();
+  private readonly answers: AnswerReader;
   /** These three are undefined if no memory is shared. */
   private readonly shared: SharedMemory | undefined;
   private readonly revocable: RevocableTasks | undefined;
@@ -70,18 +67,15 @@ class ThreadLink implements Link {
   private readonly events: LinkEvents;
   /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
   private lastRunning: readonly RunningLease[] | undefined;
-  private readonly config: ThreadLinkConfig;
-  /** Only for a worker of threads.js. */
-  private threadsJs: ThreadsJsValues | undefined;
 
-  constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter) {
-    const { source, thread, startTimeout, clock, lingering, openCarrier, serializers, ...instructions } = config;
+  constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter, cache: ReaderCache) {
+    const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
     this.id = id;
     this.events = events;
-    this.config = config;
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
     this.writer = writer;
+    this.answers = new AnswerReader(cache);
     this.block = carrier ? undefined : createLeaseBlock(instructions.concurrency);
     const shared = carrier ? undefined : createSharedBuffer();
     this.shared = this.leaseFile ?? (shared && new ThreadMemory(shared));
@@ -92,6 +86,7 @@ class ThreadLink implements Link {
       block: this.block,
       shared,
       clockOrigin: clockOrigin(),
+      reportsHeapLimit: !!thread.resourceLimits,
     };
     this.handle = new ThreadHandle(
       {
@@ -103,7 +98,7 @@ class ThreadLink implements Link {
         connect: async (control, port) => warnOfLowerLimit(thread, await control.connect(port, welcome)),
       },
       {
-        frame: (message) => this.receive(message),
+        frame: (message, hasMore) => this.receive(message, hasMore),
         drained: () => this.report(this.shared && this.answers.collect(this.shared, true)),
         gone: (end) => this.gone(end),
       },
@@ -116,10 +111,7 @@ class ThreadLink implements Link {
     else if (frame.type === 'stop' && frame.abort) this.mark(markAborted);
     else if (frame.type === 'credit') this.mark((block) => markCredit(block, frame.lease, frame.until));
     const isRevocable = frame.type === 'tasks' && !transfer;
-    this.handle.post(
-      packDown(this.threadsJs?.down(frame) ?? frame, this.writer, transfer),
-      isRevocable ? frame.copies : transfer,
-    );
+    this.handle.post(packDown(frame, this.writer, transfer), isRevocable ? frame.copies : transfer);
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
   }
 
@@ -156,11 +148,11 @@ class ThreadLink implements Link {
   }
 
   private report(frames: readonly UpFrame[] = []): void {
-    for (const frame of this.threadsJs?.up(frames) ?? frames) this.events.frame(frame);
+    for (const frame of frames) this.events.frame(frame);
   }
 
-  private receive(message: unknown): void {
-    if (isPacked(message)) return this.report(this.answers.receive(message));
+  private receive(message: unknown, hasMore?: boolean): void {
+    if (isPacked(message)) return this.report(this.answers.receive(message, hasMore));
     const frame = message as UpFrame;
     if (frame.type === 'returned' && this.revocable) return this.events.frame(this.revocable.returned(frame.leases));
     if (frame.type === 'failed') {
@@ -168,8 +160,6 @@ class ThreadLink implements Link {
       return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });
     }
     if (frame.type === 'ready' && !this.handle.ready(frame.ignoresAbort)) return;
-    if (frame.type === 'ready' && frame.isThreadsJs)
-      this.threadsJs = threadsJsValues(this.config, (cause) => this.handle.unreadable(cause));
     if (frame.type === 'stopped') this.handle.leaving();
     this.events.frame(frame);
   }

@@ -97,8 +97,10 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
       const worker = state.workers.get(event.worker);
       if (!worker) return;
       // A task may wait for one of these labels.
-      if (worker.labels?.join() !== event.labels.join())
+      if (worker.labels?.join() !== event.labels.join()) {
+        markWorkerChanged(state, worker);
         for (const feed of state.feeds.values()) markFeedChanged(state, feed);
+      }
       worker.labels = event.labels;
       worker.host = event.host;
       if (event.resumes) {

@@ -24,6 +24,8 @@ export function onAnswer(state: PlanState, event: Answered, commands: Command[])
   worker.lastAnswerAt = event.at;
   worker.isBlocked = false;
   resetBusyEstimate(worker, event.at);
+  // A worker that has begun all that it was asked for says nothing of the request.
+  if (worker.firstOpenLease >= worker.notRevocableBefore) worker.pendingRevocations = 0;
   if (event.unsent) refundTasks(worker, tasks.length);
   if (worker.unanswered === 0) worker.runsSuspect = false;
   for (const [position, values, marks] of event.children ?? []) {

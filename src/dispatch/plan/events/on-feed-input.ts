@@ -17,6 +17,7 @@ import { newResultOrder } from '../model/result-order.js';
 import { seedEstimate } from '../model/task-cost.js';
 import { Families } from '../model/task-families.js';
 import { rankCalls } from '../rules/call-priority.js';
+import { updateTarget } from '../rules/long-batches.js';
 import { joinRests } from '../rules/rests.js';
 
 /**
@@ -31,8 +32,9 @@ export function openFeed(state: PlanState, config: FeedConfig): void {
   const feed = newFeed(config, state.turns - 0.5, queue, lane);
   if (state.rankedCalls) rankCalls(state, feed);
   widen(state, feed, state.addedSlots);
-  seedEstimate(state, feed);
   state.feeds.set(feed.id, feed);
+  updateTarget(state);
+  seedEstimate(state, feed);
   if (state.restingFeeds.size > 0) joinRests(state, feed);
   markFeedChanged(state, feed);
 }
@@ -148,7 +150,8 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
     const wish = feed.maxUnsettled === 0 && !state.assigner && (move?.list ?? movedArguments(values[i]));
     const transfer = wish ? [...wish, ...(event.transfer ?? [])] : event.transfer;
     const task = newTask(state, feed, feed.pulled, move ? move.value : values[i], marks?.[i], timeout, at, transfer);
-    if (feed.adopt) Object.assign(task, feed.adopt(task));
+    const inherited = feed.adopt?.(task);
+    if (inherited) Object.assign(task, inherited);
     if (maxAttempts) Object.assign(task, { maxAttempts });
     if (delay) {
       feed.delayed ??= new Map();

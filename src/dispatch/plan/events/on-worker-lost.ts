@@ -52,10 +52,12 @@ export function onWorkerLost(
 }
 
 /** Takes an attempt from each of these tasks, without a record in its history. */
-export function chargeLoss({ workers }: PlanState, id: WorkerId, leases: readonly LeaseId[]): void {
+export function chargeLoss(state: PlanState, id: WorkerId, leases: readonly LeaseId[]): void {
   for (const lease of leases) {
-    const task: OwnTask | undefined = taskOf(workers.get(id), lease);
-    if (!task) continue;
+    const task: OwnTask | undefined = taskOf(state.workers.get(id), lease);
+    const feed = task && changeFeed(state, task.feed);
+    if (!task || !feed || cannotRerun(feed, task)) continue;
+    feed.retried++;
     task.losses++;
     task.attempts++;
   }

@@ -14,6 +14,9 @@ import type { WorkerLedger } from './worker-ledger.js';
 export type { Feed, FeedConfig, FeedCounters } from './feed.js';
 export { ABANDONED, type Abandonment, type WorkerLedger } from './worker-ledger.js';
 
+/** Target running time of a batch in ms. It is too short for a person or another task to notice. */
+export const TARGET_MS = 4;
+
 /** Totals over all feeds and workers, kept up to date by `updateTotals`. */
 export interface RunningTotals {
   /** Tasks in the queues, including those that cannot be handed out now. */
@@ -55,6 +58,10 @@ export interface PlanState extends Lane {
   readonly canSeeRunning: boolean;
   /** The workers are threads of this process, so tasks can move things to them. */
   readonly canMove: boolean;
+  /** The workers are threads or processes that serve no other pool. */
+  readonly ownsWorkers: boolean;
+  /** Target running time of a batch in ms: see `updateTarget`. */
+  targetMs: number;
   /** Milliseconds that a task and its answer travel, if the workers are on other machines; otherwise 0. */
   transitMs: number;
   /**
@@ -127,6 +134,7 @@ export type SolverLedger = Pick<PlanState, 'serviceMs' | 'sendMs' | 'closedFeedC
 export interface PlanConfig
   extends Pick<PlanState, 'concurrency' | 'batch' | 'stopTimeout' | 'grace' | 'canSeeRunning'> {
   readonly canMove?: boolean;
+  readonly ownsWorkers?: boolean | undefined;
   readonly rate?: Rate | undefined;
   /** Workers may have labels, so the label of a feed counts. */
   readonly hasLabels?: boolean | undefined;
@@ -148,6 +156,8 @@ export function newPlanState(config: PlanConfig): PlanState {
     grace,
     canSeeRunning,
     canMove: config.canMove ?? true,
+    ownsWorkers: config.ownsWorkers ?? false,
+    targetMs: TARGET_MS,
     transitMs: 0,
     afterTasks,
     workers: new Map(),

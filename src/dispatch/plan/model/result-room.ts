@@ -12,7 +12,7 @@ export const MAX_CREDIT = 256;
  * given more credit. Tasks that will run again keep their room, unless they may have used it for a result.
  */
 export function resultRoom(feed: Feed): number {
-  if (isStoppedByBytes(feed)) return 0;
+  if (feed.unconsumed > 0 && isStoppedByBytes(feed)) return 0;
   const reserved = feed.withheld + (feed.isMultiResult ? 0 : feed.waitingRetry.size + feed.queue.returned);
   return Math.max(0, feed.resultCapacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - reserved);
 }

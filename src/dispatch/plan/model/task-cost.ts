@@ -3,11 +3,6 @@ import type { Feed, PlanState } from './plan-state.js';
 import { resultsPerSlot } from './result-bytes.js';
 import { solverLedger } from './solver-ledger.js';
 
-/**
- * Target running time of a batch in ms. It is long compared with the overhead of a message, even while little code is
- * compiled yet, and too short for a person or another task to notice.
- */
-export const TARGET_MS = 4;
 /** Target running time in ms of a batch that cannot be taken back. */
 const TARGET_NOT_REVOCABLE_MS = 2;
 const MAX_BATCH = 1024;
@@ -62,7 +57,7 @@ export function seedEstimate(state: PlanState, feed: Feed): void {
 /** Returns the largest batch size that is neither long to run nor long to send, and whose results are not too large. */
 export function maxBatch(state: PlanState, feed: Feed): number {
   const { serviceMs = 0, sendMs = 0 } = feed;
-  const target = state.canSeeRunning ? TARGET_MS : TARGET_NOT_REVOCABLE_MS;
+  const target = state.canSeeRunning ? state.targetMs : TARGET_NOT_REVOCABLE_MS;
   // One batch must keep a worker busy while the answer to the one before and the next one travel. Under load, that
   // takes several times as long as the shortest trip.
   const { transitMs } = state;

@@ -66,7 +66,8 @@ export class Control implements AssignControl {
     } else {
       feed.done++;
       feed.unconsumed++;
-      const { worker, value } = outcome;
+      const { worker, value, host } = outcome;
+      if (host !== undefined) task.host = host;
       this.commands.push({ type: 'deliver', feed: feed.id, worker, tasks: [task], values: [value], times: 0 });
     }
   }

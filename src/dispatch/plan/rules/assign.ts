@@ -28,6 +28,7 @@ export function assign(state: PlanState, commands: Command[]): number | undefine
   const recheckAt = coalesceSmallBatches(state);
   updateRanking(state, hasReadyTask);
   if (state.paused || !anyQueued(state)) return undefined;
+  if (state.totals.free === 0) return recheckAt;
   assignByLoad(state, 0, 1, commands);
   while (state.concurrency > 1 && fillSlots(state, commands));
   return recheckAt;

@@ -1,10 +1,8 @@
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { resultRoom } from '../model/result-room.js';
-import { isShort, maxBatch, minTasksPerMessage, TARGET_MS, worthSendingAheadMs } from '../model/task-cost.js';
+import { isShort, maxBatch, minTasksPerMessage, worthSendingAheadMs } from '../model/task-cost.js';
 import { readyCount } from './ready-tasks.js';
 
-/** The next batch is sent when a worker is expected to finish within this time, in ms. */
-export const PREFETCH_MS: number = 2 * TARGET_MS;
 /**
  * A worker is late if it should have finished longer ago than this, in ms. The message round trip takes some of that
  * time.
@@ -18,14 +16,14 @@ export function batchFor(state: PlanState, feed: Feed, worker: WorkerLedger): nu
   if (unanswered === 0 && feed.queue.size === 1) return 1;
   const isAhead = unanswered >= concurrency;
   if (isAhead && !hasPrefetchRoom(state, feed, unanswered)) return 0;
-  const canWait = canPrefetch(state, feed) && canQueueBehind(state, feed, worker);
+  const canWait = (isAhead || canPrefetch(state, feed)) && canQueueBehind(state, feed, worker);
   if (isAhead && !canWait) return 0;
   const batch = batchOf(state, feed);
   const depth = canWait ? Math.max(concurrency, 2 * batch) : concurrency;
   const limit = Math.min(batch, depth - unanswered);
+  if (isAhead && expectsTasks(feed)) return limit;
   // Near the end of a feed, split the rest evenly instead of giving it to the first worker.
   const sharers = expectsTasks(feed) ? freeWorkers(state) : 2 * workers.size;
-  if (isAhead && expectsTasks(feed)) return limit;
   return Math.min(limit, Math.max(minBatch(state, feed), Math.ceil(readyCount(feed) / sharers)));
 }
 
@@ -65,7 +63,8 @@ const fullBatch = ({ batch, concurrency }: PlanState, feed: Feed): number =>
 function evenBatch(state: PlanState, feed: Feed): number {
   const full = fullBatch(state, feed);
   if (!expectsTasks(feed) || feed.maxUnsettled === 0) return full;
-  return Math.min(full, Math.max(minBatch(state, feed), Math.ceil(feed.maxUnsettled / (2 * state.workers.size))));
+  const even = Math.ceil(feed.maxUnsettled / (2 * state.workers.size));
+  return even >= full ? full : Math.min(full, Math.max(minBatch(state, feed), even));
 }
 
 const batchOf = (state: PlanState, feed: Feed): number =>
@@ -91,7 +90,7 @@ function canQueueBehind(state: PlanState, feed: Feed, worker: WorkerLedger): boo
   if (worker.abandoned.size > 0) return false;
   if (worker.unanswered === 0) return true;
   const leftMs = worker.busyUntil - state.now;
-  const isDueSoon = leftMs <= PREFETCH_MS + worthSendingAheadMs(state, feed);
+  const isDueSoon = leftMs <= 2 * state.targetMs + worthSendingAheadMs(state, feed);
   return isDueSoon && leftMs >= -LATE_MS - state.transitMs && !holdsLongTask(state, feed, worker);
 }
 

@@ -1,7 +1,15 @@
 import type { FeedId } from '../../../base/contract/task.js';
 import { markForRanking } from '../model/change-tracking.js';
-import { type Feed, isFeedClosed, type PlanState, sourceDemand, type WorkerLedger } from '../model/plan-state.js';
-import { minBatch, PREFETCH_MS } from './batch-size.js';
+import {
+  type Feed,
+  isFeedClosed,
+  type PlanState,
+  sourceDemand,
+  TARGET_MS,
+  type WorkerLedger,
+} from '../model/plan-state.js';
+import { minTasksPerMessage } from '../model/task-cost.js';
+import { minBatch } from './batch-size.js';
 import { readyCount } from './ready-tasks.js';
 
 /**
@@ -37,13 +45,13 @@ export function coalesceSmallBatches(state: PlanState): number | undefined {
 }
 
 function updateCoalescing(state: PlanState, feed: Feed, lateAfter: number): void {
-  const minimum = minBatch(state, feed);
   const waiting = readyCount(feed);
+  const minimum = waiting < minTasksPerMessage(feed.serviceMs) ? minBatch(state, feed) : 0;
   const isTooSmall = waiting > 0 && waiting < minimum;
-  const isRequesting = feed.pendingPulls > 0 || sourceDemand(feed) > 0;
+  const isRequesting = isTooSmall && (feed.pendingPulls > 0 || sourceDemand(feed) > 0);
   const canWait = isTooSmall && !isRequesting && isSourceExhausted(feed) && feed.inFlight >= minimum;
   const busyUntil = canWait ? lastAnswerDueAt(state, feed, lateAfter) : undefined;
-  feed.isCoalescing = isTooSmall && (isRequesting || busyUntil !== undefined);
+  feed.isCoalescing = isRequesting || busyUntil !== undefined;
   if (busyUntil === undefined) state.heldBack.delete(feed.id);
   else state.heldBack.set(feed.id, busyUntil);
 }
@@ -59,7 +67,7 @@ function lastAnswerDueAt(state: PlanState, feed: Feed, lateAfter: number): numbe
     const worker = state.workers.get(id);
     if (!worker || worker.unanswered === 0 || !lastTaskIsOf(worker, feed)) continue;
     const { busyUntil } = worker;
-    if (busyUntil - state.now > PREFETCH_MS || busyUntil + lateAfter <= state.now) continue;
+    if (busyUntil - state.now > 2 * TARGET_MS || busyUntil + lateAfter <= state.now) continue;
     last = Math.max(last ?? 0, busyUntil);
   }
   return last;

@@ -2,8 +2,8 @@ import type { Command } from '../model/events-and-commands.js';
 import type { PlanState, WorkerLedger } from '../model/plan-state.js';
 import { revoke } from './work-stealing.js';
 
-/** Time in ms between two reviews. It is more than the two batches of a worker are meant to take. */
-const REVIEW_MS = 20;
+/** Returns the ms between two reviews. The two batches of a worker fit, even if it shares its processor for a while. */
+const reviewMs = ({ targetMs }: PlanState): number => 3 * targetMs + 8;
 
 /**
  * Takes back the tasks that have waited in a worker since the review before, whether or not another worker is free.
@@ -18,7 +18,7 @@ export function revokeOverdue(state: PlanState, commands: Command[]): number | u
   else if (state.reviewAt === undefined ? state.changed.workers.length > 0 : now >= state.reviewAt) {
     const mayWait = state.reviewAt === undefined || reviewWorkers(state, commands);
     // Hosts are sent tasks ahead that take up to 100 times as long as their way.
-    state.reviewAt = mayWait ? now + REVIEW_MS + 200 * transitMs : undefined;
+    state.reviewAt = mayWait ? now + reviewMs(state) + 200 * transitMs : undefined;
   }
   return state.reviewAt;
 }

@@ -2,6 +2,7 @@ import type { Command } from '../model/events-and-commands.js';
 import { type Feed, type PlanState, sourceDemand, unsettled } from '../model/plan-state.js';
 import { solverLedger } from '../model/solver-ledger.js';
 import { removeFromRanking } from './fairness.js';
+import { updateTarget } from './long-batches.js';
 
 /** Requests tasks from the sources of changed feeds that have room, and reports feeds that are over. */
 export function replenish(state: PlanState, commands: Command[]): void {
@@ -24,6 +25,7 @@ const COUNTER_NAMES = ['pulled', 'enqueued', 'done', 'failed', 'cancelled', 'ret
 
 function closeFeed(state: PlanState, feed: Feed): void {
   state.feeds.delete(feed.id);
+  updateTarget(state);
   removeFromRanking(state, feed);
   state.emittingOrderedFeeds.delete(feed.id);
   for (const key of COUNTER_NAMES) state.closedFeedCounts[key] += feed[key];

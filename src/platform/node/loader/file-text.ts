@@ -31,15 +31,14 @@ export const callsExposeSolver = (text: string): boolean => OWN_BUNDLE.test(text
 const TOP_LEVEL_CALL = /(^(\w[\w .=]*)?|export default )(\(0, \w+\.)?expose(Solvers?|BatchSolver|Scheduler)\)?[(<]/m;
 const RELATIVE_IMPORTS = /(?<=\b(?:from|import|require)[ (]*["'])\.\.?\/[^"'\n]+/g;
 
-/** Whether it imports a file next to it that has a function which calls `exposeSolver` or the like. */
+/** Whether it has a function which calls `exposeSolver` or the like, and no such call of its own. */
+export const isHelper = (text: string): boolean => hasCode(text, OWN_CALL) && !TOP_LEVEL_CALL.test(text);
+
+/** Whether it imports such a file next to it. */
 export function importsHelper(url: URL, text: string): boolean {
-  const isHelper = (name: string): boolean => {
-    const helper = textOf(new URL(name, url));
-    return hasCode(helper, OWN_CALL) && !TOP_LEVEL_CALL.test(helper);
-  };
   const namesOf = (name: string) => [name, `${name}.js`, `${name}.ts`, name.replace(/js$/, 'ts')];
   const names = new Set(text.match(RELATIVE_IMPORTS)?.flatMap(namesOf));
-  return [...names].some((name) => attempt(() => isHelper(name)));
+  return [...names].some((name) => attempt(() => isHelper(textOf(new URL(name, url)))));
 }
 
 /** Whether it uses `expose` of threads.js. */

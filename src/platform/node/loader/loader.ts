@@ -95,6 +95,12 @@ function warn(): void {
   else parentPort?.postMessage(notice);
 }
 
+const warnOfGuard = (): void =>
+  process.emitWarning(
+    `the pool uses the exports of ${url.href}, which has not called exposeSolver. In Bun a worker is never the main module, so make that call without asking for it`,
+    'RearguardWarning',
+  );
+
 async function start(): Promise<void> {
   removeThreadsJsListeners();
   const kind = await findKind({
@@ -107,6 +113,7 @@ async function start(): Promise<void> {
     warn,
   });
   if (typeof kind === 'function') return kind();
+  if (process.versions.bun && mustBeMain(text, true) && importsHelper(url, text)) warnOfGuard();
   const { exposeSolver } = await loadRuntime();
   const module = foreignSolver(kind);
   const ignore = loader.offer;

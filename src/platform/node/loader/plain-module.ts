@@ -3,6 +3,7 @@ import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { Foreign, ForeignCall } from '../../../base/interop/foreign-solver.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
 import { unwrapMove } from '../../../base/interop/moved-value.js';
+import { isSerializer, type Serializer } from '../../../base/serialization/serializer.js';
 
 type Exports = Readonly<Record<string, unknown>>;
 type Handler = (...args: readonly unknown[]) => unknown;
@@ -41,12 +42,14 @@ export async function plainModule(module: unknown, transfer: Transfer): Promise<
     };
   const named = new Map<string, ForeignCall>();
   const hooks: { setup?: Handler; teardown?: Handler } = {};
+  let serializer: Serializer | undefined;
   // An ES module's own names come last, so they count. Those of CommonJS are only copies, which need their `this`.
   for (const holder of [inner, outer, module] as Exports[]) {
     for (const name of namesIn(holder)) {
       const value = holder[name];
       if (holder === module && named.has(name) && value === (outer as Exports)[name]) continue;
-      if (isHandler(value)) {
+      if (name === 'serializer' && isSerializer(value)) serializer = value;
+      else if (isHandler(value)) {
         named.set(name, callOf(value, holder));
         if (name === 'setup' || name === 'teardown') hooks[name] = value.bind(holder);
       } else if (value instanceof Promise) {
@@ -56,7 +59,7 @@ export async function plainModule(module: unknown, transfer: Transfer): Promise<
     }
   }
   const main = isHandler(inner) ? callOf(inner, outer) : isHandler(outer) ? callOf(outer, outer) : undefined;
-  return main || named.size > 0 ? { main, named, hooks: hooksOf(hooks) } : undefined;
+  return main || named.size > 0 ? { main, named, hooks: { ...hooksOf(hooks), serializer } } : undefined;
 }
 
 /** jest-worker calls these by itself. For other pools they are tasks, which must not run without their argument. */

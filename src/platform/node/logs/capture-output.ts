@@ -35,7 +35,7 @@ export function captureOutput(
   // A hook may be called in the context of the last task.
   const outsideOfTasks = ([name, hook]: [string, ((...args: unknown[]) => unknown) | undefined]) => [
     name,
-    (...args: unknown[]) => current.run(undefined, () => hook?.apply(hooks, args)),
+    name === 'serializer' ? hook : (...args: unknown[]) => current.run(undefined, () => hook?.apply(hooks, args)),
   ];
   return {
     module: {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { WorkerLostError } from 'rearguard';
-import { all, collector, errorOf, status, withPool, withSharedPool } from '../support.mjs';
+import { all, collector, errorOf, status, withPool } from '../support.mjs';
 
 const isNode = !process.versions.bun && !process.versions.deno;
 const echo = (value) => ({ do: 'echo', value });
@@ -63,11 +63,17 @@ export const promises = {
   },
 
   'profile records what a worker does': async (ability) => {
-    const profile = await withSharedPool(async (pool) => {
-      // In Bun, the recording begins between two tasks.
-      const tasks = Array.from({ length: 10 }, () => pool.run({ do: 'litter', ms: 50 }));
+    const profile = await withPool({}, async (pool) => {
+      // In Bun, the recording begins between two tasks. On a busy machine it begins late, so they go on until it ends.
+      const litter = () => pool.run({ do: 'litter', ms: 50 });
+      await litter();
+      let isRecording = true;
+      const callers = Array.from({ length: 3 }, async () => {
+        while (isRecording) await litter();
+      });
       const recorded = await pool.profile({ ms: 100 }).catch((error) => error);
-      await Promise.all(tasks);
+      isRecording = false;
+      await Promise.all(callers);
       return recorded;
     });
     ability('`pool.profile()`', typeof profile === 'string' ? 'yes' : '`RearguardError`');

@@ -39,7 +39,10 @@ export const promises = {
     const { message: otel } = await errorOf(import('rearguard/otel'));
     assert.equal(otel, 'rearguard/otel needs a package that is not installed: npm install @opentelemetry/api');
     const { message: nats } = await errorOf(import('rearguard/nats'));
-    assert.equal(nats, `rearguard/nats needs a package that is not installed: npm install @nats-io/transport-node`);
+    assert.equal(
+      nats,
+      `rearguard/nats needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream @nats-io/kv`,
+    );
   },
 
   'handlers run in the async context of their call or subscription': async (ability) => {

@@ -39,6 +39,10 @@ export const promises = {
     assert.equal(await doubled(file('common.cjs')), 42);
   },
 
+  'a solver that is exposed through a helper counts before a default function': async () => {
+    assert.equal(await doubled(file('uses-helper.mjs')), 42);
+  },
+
   'a worker may be written in a data URL': async () => {
     const library = import.meta.resolve('rearguard/worker');
     const code = `import { exposeSolver } from ${JSON.stringify(library)}; exposeSolver((value) => value * 2);`;

@@ -1,0 +1,62 @@
+import type { Pausable, Ticket } from '../contract/pause.js';
+
+/** So many values may lie between two that arrive at a stage. More are not in a buffer but filtered out, and count as taken. */
+export const MOST_CARRIED = 100_000;
+
+/** A ticket that counts its holders. The idea is that of the event finalizers of Vector. */
+export class Claim implements Ticket {
+  private holders = 1;
+  private isDone = true;
+  private readonly settle: (isDone: boolean) => void;
+  /** Set if it stands for several tickets. */
+  private parts: Ticket[] | undefined;
+
+  /** The caller is its first holder. `settle` is called after the last one, and hears whether all were done. */
+  constructor(settle: (isDone: boolean) => void) {
+    this.settle = settle;
+  }
+
+  release(isDone: boolean): void {
+    this.isDone &&= isDone;
+    if (--this.holders === 0) this.settle(this.isDone);
+  }
+
+  passOn(outlet: Pausable, emit: () => void): void {
+    const outer = outlet.hold;
+    this.holders++;
+    outlet.hold = (earlier) => this.join(outer ? outer(earlier) : earlier);
+    announce(outlet);
+    emit();
+    outlet.hold = outer;
+    this.release(true);
+  }
+
+  /** Adds a holder. Returns one ticket for this value and the `earlier` ones. */
+  join(earlier: Ticket | undefined): Ticket {
+    if (earlier === this) return this;
+    const parts = earlier instanceof Claim && earlier.holders === 1 ? earlier.parts : undefined;
+    if (parts?.at(-1) === this) return earlier as Ticket;
+    this.holders++;
+    if (!earlier) return this;
+    if (!parts) return Claim.of([earlier, this]);
+    if (parts.length >= MOST_CARRIED) for (const part of parts.splice(0)) part.release(true);
+    parts.push(this);
+    return earlier;
+  }
+
+  private static of(parts: Ticket[]): Claim {
+    const claim = new Claim((isDone) => {
+      for (const part of parts) part.release(isDone);
+    });
+    claim.parts = parts;
+    return claim;
+  }
+}
+
+/**
+ * Gives the next stages the ticket of the value that is about to be emitted. An operator such as `bufferCount` may keep
+ * the value. Its ticket then goes with the next value that arrives.
+ */
+export function announce(outlet: Pausable): void {
+  for (const inlet of outlet.inlets) if (inlet.holds) inlet.carried = outlet.hold?.(inlet.carried);
+}

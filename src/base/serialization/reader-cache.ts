@@ -1,0 +1,82 @@
+/** Makes an object of the members in `stack`, from `from` on. */
+export type MakeRecord = (stack: readonly unknown[], from: number) => object;
+
+/** Generates the code for objects with these keys. Returns undefined if it cannot. */
+export type CompileRecord = (keys: readonly string[]) => MakeRecord | undefined;
+
+/** Code is generated for the keys of so many objects. It then has cost less than they did. */
+const HOT = 100;
+const MAX_SHAPES = 512;
+/** The keys of a dictionary are longer, in all. They seldom come again. */
+const MAX_KEYS_LENGTH = 2048;
+/** Longer lists of keys gain nothing by `intern`. */
+const FEW_KEYS = 8;
+
+/** Returns the one copy of a text that V8 has as the name of a property. Only that is quick as a key. */
+const intern = (key: string): string => Object.keys({ [key]: 0 })[0] as string;
+
+const isInherited = (key: string): boolean => key in Object.prototype;
+
+/** The keys that objects have in common. */
+export class Shape {
+  readonly keys: readonly string[];
+  make: MakeRecord;
+  /** An assignment to one of its keys would reach the prototype, as with `__proto__`. */
+  isInherited: boolean;
+
+  constructor(keys: readonly string[], compile?: CompileRecord) {
+    this.keys = keys.length <= FEW_KEYS ? keys.map(intern) : keys;
+    this.isInherited = this.keys.some(isInherited);
+    let made = 0;
+    this.make = (stack, from) => {
+      if (++made === HOT) this.make = compile?.(keys) ?? this.make;
+      return this.fill({}, stack, from);
+    };
+  }
+
+  /** Like `make`, for an object that exists. */
+  fill(object: object, stack: readonly unknown[], from: number): object {
+    const { keys } = this;
+    const { length } = keys;
+    const record = object as Record<string, unknown>;
+    if (this.isInherited) {
+      for (let at = 0; at < length; at++) define(record, keys[at] as string, stack[from + at], true);
+      return record;
+    }
+    // An assignment is several times as fast if it always sees the same key.
+    if (length > 0) record[keys[0] as string] = stack[from];
+    if (length > 1) record[keys[1] as string] = stack[from + 1];
+    if (length > 2) record[keys[2] as string] = stack[from + 2];
+    for (let at = 3; at < length; at++) record[keys[at] as string] = stack[from + at];
+    return record;
+  }
+}
+
+/** What the readers of a pool or of a worker keep from one message to the next. It is bounded, and changes no value. */
+export class ReaderCache {
+  private readonly shapes = new Map<string, Shape>();
+  private readonly compile: CompileRecord | undefined;
+
+  constructor(compile?: CompileRecord) {
+    this.compile = compile;
+  }
+
+  shapeOf(keys: readonly string[]): Shape {
+    const { shapes } = this;
+    const name = JSON.stringify(keys);
+    const known = shapes.get(name);
+    if (known) {
+      // The prototype may have got a setter since.
+      known.isInherited ||= known.keys.some(isInherited);
+      return known;
+    }
+    const shape = new Shape(keys, this.compile);
+    if (shapes.size === MAX_SHAPES) shapes.clear();
+    if (name.length <= MAX_KEYS_LENGTH) shapes.set(name, shape);
+    return shape;
+  }
+}
+
+export function define(object: object, key: string, value: unknown, enumerable: boolean): void {
+  Object.defineProperty(object, key, { value, enumerable, writable: true, configurable: true });
+}

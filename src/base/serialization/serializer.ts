@@ -1,0 +1,30 @@
+/**
+ * Turns values into something that can travel, and back: see `PoolOptions.serializer`. A `Packr` of msgpackr is one. Both
+ * functions are synchronous, and are called as methods. They must take any plain data, and keep no state between
+ * values. `undefined` is not passed to them.
+ */
+export interface Serializer {
+  /** Returns bytes, a text, or anything else that can be cloned. Bytes are copied at once, so it may reuse them. */
+  encode(value: unknown): unknown;
+  /** Returns the value. `data` is a copy of what `encode` has returned. The value may keep it. */
+  decode(data: unknown): unknown;
+}
+
+export const isSerializer = (given: unknown): given is Serializer =>
+  typeof Object(given).encode === 'function' && typeof Object(given).decode === 'function';
+
+export const encodeWith = (serializer: Serializer | undefined, value: unknown): unknown =>
+  serializer && value !== undefined ? serializer.encode(value) : value;
+
+export const decodeWith = (serializer: Serializer | undefined, data: unknown): unknown =>
+  serializer && data !== undefined ? serializer.decode(data) : data;
+
+/** Copies bytes that an encoder may write over. The `slice` of a `Buffer` would not. */
+export const keptBytes = (data: unknown): unknown =>
+  ArrayBuffer.isView(data) && 'length' in data ? Uint8Array.prototype.slice.call(data) : data;
+
+/** Like `encodeWith`, for data that waits while other values are encoded. */
+export function encodeToKeep(serializer: Serializer | undefined, value: unknown): unknown {
+  const data = encodeWith(serializer, value);
+  return data === value ? data : keptBytes(data);
+}

@@ -1,0 +1,60 @@
+import { describeThrown } from '../errors/describe-thrown.js';
+import { OptionError } from '../errors/error-classes.js';
+import { pack, unpack } from '../serialization/pack-values.js';
+import type { Serializer } from '../serialization/serializer.js';
+import type { Packed } from '../serialization/value-format.js';
+
+/** A known value as a serializer has encoded it. Undefined stands for no serializer. */
+export type Sample = Packed | undefined;
+
+/** What a worker says about its values. */
+export interface SerializerOffer {
+  /** Null if it cannot read the sample of the pool. */
+  readonly sample?: Sample | null;
+  /** It has called `expose` of threads.js, and has the serializers that were registered there. */
+  readonly isThreadsJs?: boolean | undefined;
+}
+
+type Side = 'pool' | 'worker';
+
+/** Each side has keys of its own, so the other cannot know them from its own sample. */
+const known = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
+
+/**
+ * The value is encoded twice. If the serializer remembers its keys, nobody else can read the second one.
+ *
+ * @throws OptionError: it cannot encode plain data
+ */
+export function sampleOf(serializer: Serializer | undefined, side: Side): Sample {
+  try {
+    serializer?.encode(known(side));
+    return serializer && pack(serializer.encode(known(side)));
+  } catch (thrown) {
+    const wanted = 'serializer must encode any plain data, at once, to something that can be cloned';
+    throw new OptionError('serializer', serializer, `${wanted}: ${describeThrown(thrown)}`);
+  }
+}
+
+/** Whether a serializer reads what that of the sample writes, or there is neither. */
+export function canRead(serializer: Serializer | undefined, sample: Sample | null, side: Side): boolean {
+  if (!serializer || !sample) return !serializer && sample === undefined;
+  try {
+    return JSON.stringify(serializer.decode(unpack(sample))) === JSON.stringify(known(side));
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the error of a pool whose worker does not have its serializer. */
+export function serializerMisfit(serializer: Serializer | undefined, offer: SerializerOffer): OptionError | undefined {
+  const { sample, isThreadsJs } = offer;
+  if (canRead(serializer, sample, 'worker')) return undefined;
+  const why = !serializer
+    ? 'is missing: the worker has one, and the pool needs the same'
+    : isThreadsJs
+      ? 'must be left out, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver'
+      : sample === undefined
+        ? 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module'
+        : 'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: give both the same one, synchronous and without state';
+  return new OptionError('serializer', serializer, `serializer ${why}`);
+}

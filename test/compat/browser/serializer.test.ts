@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest';
+import { serveSmallApp } from './support/small-app.js';
+
+test('a serializer brings instances across in a page', async () => {
+  const { url, page } = await serveSmallApp('serializer');
+  await page.goto(url);
+  expect(await page.evaluate('globalThis.seen')).toEqual([
+    21,
+    expect.stringMatching(/^TaskError.*the fuse has blown/),
+    expect.stringMatching(/^OptionError: serializer is missing/),
+  ]);
+});

@@ -1,0 +1,6 @@
+import { exposeSolver } from 'rearguard/worker';
+
+export const serve = async (solve) => {
+  await Promise.resolve();
+  exposeSolver(solve);
+};

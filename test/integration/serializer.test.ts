@@ -1,0 +1,292 @@
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { deserialize, serialize } from 'node:v8';
+import { ObjectId } from 'bson';
+import { Packr } from 'msgpackr';
+import {
+  type DeadLetter,
+  fromThread,
+  OptionError,
+  openPool,
+  type Pool,
+  type Serializer,
+  sharedPool,
+  workerPool,
+} from 'rearguard';
+import { fileJournal, readJournal } from 'rearguard/journal';
+import { openNatsPool, serveWorkers } from 'rearguard/nats';
+import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
+import { exposeScheduler, exposeSolver, type Solve, type SolverHooks } from 'rearguard/worker';
+import { take } from 'rxjs';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Fuse, Money, serializer } from '../fixtures/serializer/serializer.mjs';
+import { echoSolver } from '../fixtures/serializer/solver.mjs';
+import { all, fixture, latest } from '../support/mission.js';
+import { ROOT, start, temporaryFolder } from '../support/programs.js';
+
+interface Echo {
+  readonly way: string;
+  readonly value?: unknown;
+}
+
+const file = fixture('serializer/echo.worker.mjs');
+const inlineEcho = () => inlineWorker(...(echoSolver() as [Solve<Echo, unknown>, SolverHooks]));
+const id = new ObjectId('0123456789abcdef01234567');
+const order = (cents: number) => ({ id, prices: [new Money(cents)] });
+/** Equality does not see private fields. */
+const centsOf = (value: unknown): unknown => {
+  const { id: its, prices } = Object(value);
+  return prices ? its instanceof ObjectId && its.equals(id) && (prices[0] as Money).cents : value;
+};
+const json: Serializer = { encode: JSON.stringify, decode: JSON.parse };
+
+describe.each(['thread', 'process', 'inline', 'host'] as const)('a serializer, by %s', (place) => {
+  let pool: Pool<Echo, unknown>;
+  let host: ReturnType<typeof serveWorkers> | undefined;
+  beforeAll(() => {
+    const options = { size: 1, serializer, setupData: order(1), logs: 'capture' } as const;
+    const where = { connection: inlineNats(), name: 'orders' };
+    if (place === 'host') host = serveWorkers({ ...where, worker: file, size: 1, setupData: 1 });
+    if (place === 'host') pool = openNatsPool({ ...where, serializer });
+    else pool = place === 'inline' ? openPool(inlineEcho(), options) : openPool(file, { ...options, isolation: place });
+  });
+  afterAll(async () => {
+    await pool.close();
+    await host?.close();
+  });
+
+  it('brings instances across in tasks, results, child tasks and reports', async () => {
+    const reports: unknown[] = [];
+    const tasks = ['result', 'several', 'child', 'report'].map((way, at) => ({ way, value: order(10 + at) }));
+    const results = await all(pool.solve(tasks, { ordered: true, onProgress: (value) => reports.push(value) }));
+    expect(results.map(centsOf)).toEqual([10, 1, 11, 2, undefined, undefined, 12]);
+    expect(reports.map(centsOf)).toEqual([13]);
+  });
+
+  it('and in setupData and broadcasts', async () => {
+    expect(() => pool.broadcast(new Fuse(0))).toThrow('the fuse has blown');
+    pool.broadcast(order(2));
+    expect(((await pool.run({ way: 'heard' })) as unknown[]).map(centsOf)).toEqual([1, 2]);
+  });
+
+  it('gives buffers that are copied or moved, and that share nothing', async () => {
+    const tasks = [10, 10, 200_000].flatMap((size, fill) =>
+      ['result', 'moved'].map((way) => ({ way, value: { bytes: Buffer.alloc(size, fill) } })),
+    );
+    const results = (await pool.map(tasks)) as { bytes: Buffer }[];
+    expect(results.map(({ bytes }, at) => tasks[at]?.value.bytes.equals(bytes))).not.toContain(false);
+    expect(new Set(results.map(({ bytes }) => bytes.buffer)).size).toBe(6);
+    const bytes = new Uint8Array(200_000).fill(7);
+    const moved = await pool.run({ way: 'result', value: bytes }, { transfer: [bytes.buffer] });
+    expect((moved as Uint8Array).at(-1)).toBe(7);
+  });
+
+  it.each(['result', 'several', 'child', 'report'])('fails only the task at which it throws: %s', async (way) => {
+    const bad = [0, 1, 2, 3].map((left) => ({ way, value: new Fuse(left) }));
+    const tasks = bad.flatMap((task) => [{ way: 'result', value: 'good' }, task]);
+    const letters: DeadLetter<Echo>[] = [];
+    const results = await all(pool.solve(tasks, { deadLetters: (each) => letters.push(each), onProgress: () => 0 }));
+    expect(results.filter((result) => result !== 1)).toEqual(Array(4).fill('good'));
+    expect(letters.map(({ task }) => bad.indexOf(task as never)).sort()).toEqual([0, 1, 2, 3]);
+    for (const { error } of letters) expect(error.cause).toMatchObject({ message: 'the fuse has blown' });
+    expect(latest(pool.status$).lostWorkers).toBe(0);
+  });
+});
+
+it('takes each task and each result of a window by itself', async () => {
+  const worker = inlineBatchWorker(
+    (tasks: unknown[], { report }) => {
+      if (tasks.includes('report')) report(new Fuse(1));
+      return tasks;
+    },
+    { serializer },
+  );
+  await using pool = openPool(worker, { size: 1, serializer, window: { size: 8, withinMs: 0 } });
+  const failed: unknown[] = [];
+  const tasks = [order(1), ...[0, 1, 2, 3].map((left) => new Fuse(left)), 'report', order(2)];
+  const options = { ordered: true, deadLetters: ({ task }: DeadLetter<unknown>) => failed.push(task) };
+  expect((await all(pool.solve(tasks, options))).map(centsOf)).toEqual([1, 2]);
+  expect(failed).toHaveLength(5);
+});
+
+describe('a scheduler in a thread', () => {
+  const run = async (scheduler: ReturnType<typeof fromThread>, serializer?: Serializer) => {
+    const [results, dropped]: [unknown[], unknown[]] = [[], []];
+    const worker = inlineWorker((task: unknown) => (task as Money).cents, { serializer });
+    const onDropped = (task: unknown) => void dropped.push((task as Money).cents);
+    const error = await workerPool({ worker, scheduler, size: 1, serializer, onDropped })
+      .forEach((result) => void results.push(result))
+      .catch((error: Error) => `${error.name}: ${error.cause ?? error.message}`);
+    return { results, dropped, error };
+  };
+
+  it('gives instances', async () => {
+    expect(await run(fromThread(file, [1, 2]), serializer)).toEqual({ results: [1, 2], dropped: [] });
+  });
+
+  it.each([0, 1])('ends after the tasks before one at which the serializer throws: %i', async (left) => {
+    const tasks = [new Money(1), new Fuse(left), new Money(2)];
+    const { results, dropped, error } = await run(fromThread(exposeScheduler(() => tasks, { serializer })), serializer);
+    expect([results, error]).toEqual([[1], 'SourceError: RangeError: the fuse has blown']);
+    expect([[], [2]]).toContainEqual(dropped);
+  });
+
+  it.each([
+    [serializer, undefined],
+    [undefined, serializer],
+    [json, serializer],
+  ])('gives no task if it disagrees with the pool: %#', async (ofPool, its) => {
+    const scheduler = fromThread(exposeScheduler(() => [new Money(1)], { serializer: its }));
+    const error = 'OptionError: serializer must be the same in the pool and in exposeScheduler(tasks, { serializer })';
+    expect(await run(scheduler, ofPool)).toEqual({ results: [], dropped: [], error });
+  });
+});
+
+it('msgpackr loses a port, as the guide says', () => {
+  const { port1 } = new MessageChannel();
+  expect(serializer.decode(serializer.encode(port1))).toEqual({});
+  port1.close();
+});
+
+it('the command says what to do with a worker that names one', async () => {
+  const { ended } = start('node', [
+    join(ROOT, 'dist/node/command/rearguard.js'),
+    'run',
+    fileURLToPath(file),
+    join(ROOT, 'LICENSE'),
+    '--lines',
+  ]);
+  expect(await ended).toMatchObject({ code: 2, stderr: expect.stringContaining('leave it out of the worker file') });
+});
+
+it('works for a plain module, without code generation', async () => {
+  const main = fileURLToPath(fixture('serializer/main.mjs'));
+  const { ended } = start('node', ['--disallow-code-generation-from-strings', main]);
+  expect(await ended).toEqual({ code: 0, stdout: '2,4,6,8,10\n', stderr: '' });
+});
+
+it.each<[string, Serializer]>([
+  ['text', json],
+  ['bytes of node:v8', { encode: serialize, decode: deserialize }],
+  ['plain data', { encode: (value) => [value], decode: ([value]: unknown[]) => value }],
+])('may give %s, and never gets undefined', async (_, serializer) => {
+  await using pool = openPool(
+    inlineWorker((task: unknown) => task, { serializer }),
+    { size: 1, serializer },
+  );
+  const tasks = [{ a: [1] }, undefined, null, 0, ''];
+  expect(await pool.map(tasks)).toEqual(tasks);
+});
+
+it('msgpackr changes what the guide says', () => {
+  const trip = (value: unknown, packr = serializer) => packr.decode(Buffer.from(packr.encode(value)));
+  const ring: unknown[] = [{}];
+  ring.push(ring[0]);
+  expect(new Set(trip(ring)).size).toBe(2);
+  ring.push(ring);
+  expect(() => trip(ring)).toThrow(RangeError);
+  expect(new Set(trip(ring, new Packr({ structuredClone: true }))).size).toBe(2);
+  const changed = [new URL('http://a.test/'), String, Array(1), -0, '\ud800', JSON.parse('{"__proto__":1}')];
+  expect(trip(changed)).toStrictEqual(['http://a.test/', undefined, [undefined], 0, '\ufffd', { __proto_: 1 }]);
+  expect(trip(new Int32Array(new SharedArrayBuffer(4))).buffer).toBeInstanceOf(ArrayBuffer);
+  expect(trip([Buffer.of(1), 'a'.repeat(9000)])[0].buffer.byteLength).toBeGreaterThan(9000);
+  const kept = [new Set([1]), /a/g, new RangeError('no')];
+  expect([trip(kept), trip(kept, new Packr()).every(Array.isArray)]).toEqual([kept, true]);
+});
+
+it('a shared pool stays if its serializer is made again', async () => {
+  const open = () => sharedPool('packed', () => openPool(inlineEcho(), { size: 1, serializer: new Packr() }));
+  await using pool = open();
+  expect(open()).toBe(pool);
+});
+
+describe('a pool and a worker that disagree', () => {
+  const DIFFERS = 'serializer differs from that of the worker, or keeps state between values';
+  it.each<[string, Serializer | undefined, Serializer | undefined, string]>([
+    ['only the pool', serializer, undefined, 'write exposeSolver(solve, { serializer })'],
+    ['only the worker', undefined, serializer, 'the worker has one, and the pool needs the same'],
+    ['two kinds', serializer, json, DIFFERS],
+    ['shared structures', new Packr({ structures: [] }), new Packr({ structures: [] }), DIFFERS],
+    ['sequential', new Packr({ sequential: true }), new Packr({ sequential: true }), DIFFERS],
+    ['state in the pool', new Packr({ structures: [] }), serializer, DIFFERS],
+    ['state in the worker', serializer, new Packr({ structures: [] }), DIFFERS],
+  ])('fail before any task: %s', async (_, ofPool, ofWorker, message) => {
+    const solve = vi.fn((task: number) => task);
+    const setup = vi.fn();
+    const worker = inlineWorker(solve, { serializer: ofWorker, setup });
+    const run = openPool(worker, { size: 1, serializer: ofPool, setupData: { a: 1 } }).run(1);
+    await expect(run).rejects.toThrow(OptionError);
+    await expect(run).rejects.toThrow(message);
+    expect(solve).not.toHaveBeenCalled();
+    for (const [data] of setup.mock.calls) expect(data).toEqual({ a: 1 });
+  });
+
+  it('a worker of threads.js has its own', async () => {
+    const worker = fixture('threads-js/money.worker.mjs');
+    await expect(all(workerPool({ worker, scheduler: [1], size: 1, serializer }))).rejects.toThrow(
+      'use registerSerializer, or exposeSolver',
+    );
+  });
+
+  it('both refuse what is no serializer', () => {
+    const later = { ...json, encode: async () => '' };
+    expect(() => openPool(file, { serializer: later })).toThrow('serializer must encode any plain data, at once');
+    const wrong = { serialize, deserialize } as never;
+    expect(() => openPool(file, { serializer: wrong })).toThrow('an object with the functions encode and decode');
+    expect(() => exposeSolver(String, { serializer: wrong })).toThrow('an object with the functions encode and decode');
+  });
+
+  it('without one, the error about an instance advises it', async () => {
+    await using pool = openPool(inlineWorker((task: unknown) => task));
+    await expect(pool.run(order(1).prices)).rejects.toThrow(/is a Money.*use the option serializer/);
+  });
+});
+
+describe('a journal', () => {
+  const tasks = ['result', 'several', 'fail', 'child'].map((way, at) => ({ way, value: order(10 + at) }));
+  const run = (path: string, more: object = {}) =>
+    workerPool({
+      worker: inlineEcho(),
+      size: 1,
+      serializer,
+      scheduler: (from: number) => tasks.slice(from),
+      journal: fileJournal(path, { replay: 'results' }),
+      deadLetters: () => undefined,
+      ...more,
+    });
+
+  it('gives the same instances again, and needs the same serializer', async () => {
+    const path = join(temporaryFolder(), 'orders.jsonl');
+    const first = (await all(run(path))).map(centsOf);
+    const letters: unknown[] = [];
+    const again = await all(run(path, { deadLetters: ({ task }: DeadLetter<Echo>) => letters.push(task.value) }));
+    expect([first.toSorted(), again.map(centsOf).sort()]).toEqual(Array(2).fill([1, 10, 11, 13, 2, undefined]));
+    expect(letters.map(centsOf)).toEqual([12]);
+
+    const read = async (options?: { serializer: Serializer }) => {
+      const cents: unknown[] = [];
+      for await (const { task } of readJournal(path, options)) cents.push(centsOf((task as Echo).value));
+      return cents.sort();
+    };
+    expect(await read({ serializer })).toEqual([10, 11, 12, 13, 13]);
+    await expect(read()).rejects.toThrow('use readJournal(path, { serializer })');
+    await expect(read({ serializer: json })).rejects.toThrow('another option serializer');
+    for (const other of [json, undefined]) {
+      const worker = inlineWorker((task: Echo) => task, { serializer: other });
+      await expect(all(run(path, { worker, serializer: other }))).rejects.toThrow('another option serializer');
+    }
+  });
+
+  it('keeps the instances in child tasks that are still open', async () => {
+    const path = join(temporaryFolder(), 'orders.jsonl');
+    const scheduler = (from: number) => tasks.slice(3 + from);
+    const [solve] = echoSolver() as [Solve<Echo, unknown>];
+    const untilAborted = (signal: AbortSignal) => new Promise((end) => signal.addEventListener('abort', end));
+    const worker = inlineWorker<Echo, unknown>(
+      (task, context) => (task.way === 'child' ? solve(task, context) : untilAborted(context.signal)),
+      { serializer },
+    );
+    await all(run(path, { scheduler, worker }).pipe(take(1)));
+    expect((await all(run(path, { scheduler }))).map(centsOf)).toEqual([undefined, 13]);
+  });
+});
