@@ -3,6 +3,7 @@ import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { OpenSource, Restored } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
 import {
   type Dispatcher,
   type KeptRun,
@@ -18,8 +19,9 @@ import { CrashFile } from './crashes/crash-file.js';
 import { CrashWatch } from './crashes/crash-watch.js';
 import { OutcomeIndex } from './delivery/outcome-index.js';
 import { headerText, type Identity, type Job, startedText, takenText, VERSION } from './format/record-text.js';
+import { fromText } from './format/value-text.js';
 import { inTurns } from './in-turns.js';
-import { isSameJob, jobName, jobOf } from './job/job-identity.js';
+import { canReadJob, isSameJob, jobName, jobOf, OTHER_SERIALIZER } from './job/job-identity.js';
 import { JournalError } from './journal-error.js';
 import { type Disk, JournalFile } from './journal-file.js';
 import { type Lock, lockJournal } from './journal-lock.js';
@@ -56,6 +58,7 @@ const CLOSING = new Map<string, JournalRun>();
 /** One run of a stream whose outcomes are kept in a file. */
 export class JournalRun implements KeptRun, SinkRun, SourceRun {
   readonly options: KeptStream['options'];
+  readonly serializer: Serializer | undefined;
   readonly names: TaskNames = new TaskNames();
   readonly taken: TakenOutcomes = new TakenOutcomes(
     () => this.takenChanged(),
@@ -98,6 +101,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     const { open, options } = stream;
     this.stream = stream;
     this.options = options;
+    this.serializer = stream.crew.serializer;
     this.settings = settings;
     this.open = (sink, patience) => new JournalSource(this, open, sink, patience).open();
   }
@@ -271,6 +275,8 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       file.truncate(0);
       ({ header, known } = yield* readOutcomes(file));
     } else if (before) this.refuseOther(before, job);
+    if (known.count > 0 && !canReadJob(this.serializer, before))
+      throw this.problem(`${OTHER_SERIALIZER}, or a new journal`);
     if (header) this.refuseOtherIdentity(header.tasks);
     const at = Date.now();
     const tasks = this.identity;
@@ -290,6 +296,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
       this.file = file;
       ({ header, known } = yield* readOutcomes(file));
     }
+    for (const [number, text] of known.children) known.children.set(number, fromText(text, this.serializer));
     if (known.torn > 0) file.truncate(file.size - known.torn);
     file.append(header ? startedText(at, known.torn, job) : first);
     this.watchCrashes(header?.at ?? at, retried);
@@ -349,7 +356,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   announce(outcomes: readonly StoredOutcome[], deliver: (restored: Restored) => void): void {
     // A message of an earlier run must not be acknowledged: its outcome waits until it comes again.
     const due = this.acknowledges ? outcomes.filter(({ record, given }) => given ?? record.id === undefined) : outcomes;
-    for (const { restored, places } of restoredFrom(due)) {
+    for (const { restored, places } of restoredFrom(due, this.serializer)) {
       const place = places[0] as number;
       const wasTaken = !!this.options.onOutcome && this.settings.replay === 'none' && this.taken.has(place);
       const last = restored.history?.at(-1);

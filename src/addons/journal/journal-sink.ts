@@ -1,5 +1,6 @@
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Task, WorkerId } from '../../base/contract/task.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
 import type { CheckedSolveOptions, MakeSink, ResultConsumer, ResultSink, SinkEvents } from '../../pool/extension.js';
 import { receiptConsumer } from './delivery/receipt-consumer.js';
 import { receiptHooks } from './delivery/receipt-hooks.js';
@@ -12,6 +13,7 @@ import type { TaskNames } from './task-names.js';
 /** What the sink needs of the run that it belongs to. */
 export interface SinkRun {
   readonly options: CheckedSolveOptions<unknown, unknown>;
+  readonly serializer?: Serializer | undefined;
   readonly names: TaskNames;
   readonly taken: TakenOutcomes;
   /** Failed tasks of earlier runs that are reported again, with the receipt for their error. */
@@ -40,7 +42,7 @@ export class JournalSink implements ResultSink {
   readonly giveUp: ResultSink['giveUp'];
   private readonly run: SinkRun;
   private readonly lines = new LineWriter();
-  private readonly texts = new OutcomeTexts();
+  private readonly texts: OutcomeTexts;
   private readonly inner: ResultSink;
   private readonly events: SinkEvents;
   /** The consumer takes each result at once and in order. */
@@ -63,6 +65,7 @@ export class JournalSink implements ResultSink {
   constructor(run: SinkRun, make: MakeSink, target: ResultConsumer, events: SinkEvents) {
     const { options } = run;
     this.run = run;
+    this.texts = new OutcomeTexts(run.serializer);
     this.events = events;
     this.inner = make(receiptConsumer(target, run.taken), receiptHooks(options, this.takenBefore), {
       consumed: (count) => events.consumed(count),
@@ -215,7 +218,9 @@ export class JournalSink implements ResultSink {
     lines.clear();
     const isWritten = this.attempt(() => {
       names.write(lines.begin(), task);
-      lines.add(failureText(this.storedValue(task), last, task.history ?? [last], Date.now())).finish();
+      lines
+        .add(failureText(this.storedValue(task), last, task.history ?? [last], Date.now(), this.run.serializer))
+        .finish();
     });
     if (isWritten) this.store(lines.records, 1, [task], () => tell(new Receipt(last.error, place)));
     else this.inner.cancel([task], this.reason);

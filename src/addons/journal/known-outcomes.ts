@@ -1,7 +1,6 @@
 import { judgeRest } from './format/damaged-lines.js';
 import { parse, RecordScan } from './format/record-scan.js';
 import { type Header, type Job, numbersOf, type Rows, VERSION } from './format/record-text.js';
-import { fromText } from './format/value-text.js';
 import { JournalError } from './journal-error.js';
 import type { JournalFile, LineReader } from './journal-file.js';
 import { NameSet, NumberSet } from './known-tasks.js';
@@ -13,7 +12,7 @@ const SAMPLE = 4096;
 export class KnownOutcomes {
   readonly numbers: NumberSet = new NumberSet();
   readonly names: NameSet = new NameSet();
-  /** Child tasks without an outcome, by their number. */
+  /** Child tasks without an outcome, by their number. They are as stored, until a run decodes them. */
   readonly children: Map<number, unknown> = new Map();
   nextChild = 0;
   /** The job of the last run, unless that was the first. */
@@ -63,7 +62,7 @@ export class KnownOutcomes {
 
   /** Child tasks have the numbers that their record says: a line before it may have been deleted. */
   addChildren(first: number, values: readonly unknown[]): void {
-    for (const [at, value] of values.entries()) this.children.set(first + at, fromText(value));
+    for (const [at, value] of values.entries()) this.children.set(first + at, value);
     this.nextChild = Math.max(this.nextChild, first + values.length);
   }
 

@@ -2,12 +2,15 @@ import { closeSync, fstatSync, openSync } from 'node:fs';
 import { DurationHistogram } from '../../base/collections/histogram.js';
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Percentiles } from '../../base/contract/pool-status.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
+import { checkAll } from '../../platform/option-rules.js';
+import { serializerRule } from '../../pool/extension.js';
 import { judgeRest } from './format/damaged-lines.js';
 import { parse, RecordScan } from './format/record-scan.js';
 import type { Header, Job } from './format/record-text.js';
 import { fromText } from './format/value-text.js';
 import { inTurns } from './in-turns.js';
-import { jobName } from './job/job-identity.js';
+import { canReadJob, jobName, OTHER_SERIALIZER } from './job/job-identity.js';
 import { JournalError } from './journal-error.js';
 import { DISK, LineReader } from './journal-file.js';
 import { readHeader } from './known-outcomes.js';
@@ -75,19 +78,33 @@ export interface JournalContent extends AsyncIterable<JournalRecord> {
  * The memory it takes does not grow with the file.
  *
  * @param path - the file that was given to `fileJournal`.
+ * @param options - `serializer`: that of the pool, if it had one. Without it, a record that needs it rejects with a
+ * `RearguardError`. With another one, the records reject with a `JournalError`.
  * @returns the records, as an async iterable that can be read any number of times, and `summary()`. Both reject with
  * `JournalError` if the file cannot be read, is no journal, or is damaged. Damage in the part that the disk may not have had
  * yet is no error: that part is left out with a warning, as the next run does.
  * @example
  * {@includeCode ../../../docs/snippets/guides/read-journal.ts}
  */
-export function readJournal(path: string): JournalContent {
+export function readJournal(path: string, options?: { readonly serializer?: Serializer | undefined }): JournalContent {
+  const { serializer } = checkAll(options, { serializer: serializerRule });
   return {
     async *[Symbol.asyncIterator]() {
-      for await (const { outcomes } of blocks(path)) for (const line of outcomes) yield toRecord(line);
+      for await (const { header, outcomes } of blocks(path)) {
+        if (serializer && !canReadJob(serializer, header?.job))
+          throw new JournalError(path, `${path}: ${OTHER_SERIALIZER}`);
+        for (const line of outcomes) yield toRecord(line, serializer);
+      }
     },
     summary: () => sumUp(path),
   };
+}
+
+/** Reads the failed records of any journal. A text stands for each task that a serializer has encoded. */
+export async function* readFailed(path: string): AsyncGenerator<JournalRecord> {
+  const serializer = { encode: String, decode: () => 'a task that needs its serializer' };
+  for await (const { outcomes } of blocks(path))
+    for (const line of outcomes) if (line.failure !== undefined) yield toRecord(line, serializer);
 }
 
 type Line = OutcomeRecord & {
@@ -102,7 +119,7 @@ type Line = OutcomeRecord & {
   readonly children?: readonly unknown[];
 };
 
-function toRecord(line: Line): JournalRecord {
+function toRecord(line: Line, serializer: Serializer | undefined): JournalRecord {
   const { n, id, child, result, results, task, attempts = 1, worker = 0, at = 0, ms, failure } = line;
   const isFailed = failure !== undefined;
   return {
@@ -110,13 +127,13 @@ function toRecord(line: Line): JournalRecord {
     id,
     child,
     status: isFailed ? 'failed' : 'done',
-    task: fromText(task),
-    results: isFailed ? [] : (results ?? [result]).map(fromText),
+    task: fromText(task, serializer),
+    results: isFailed ? [] : (results ?? [result]).map((text) => fromText(text, serializer)),
     attempts,
     workerId: worker,
     ranMs: ms,
     at,
-    history: isFailed ? historyOf(line) : [],
+    history: isFailed ? historyOf(line, serializer) : [],
   };
 }
 

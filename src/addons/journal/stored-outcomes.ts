@@ -1,5 +1,6 @@
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Restored } from '../../base/contract/source.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
 import { changedError } from './format/damaged-lines.js';
 import { decodeFailure, type Failure } from './format/failure-codec.js';
 import { parse, RecordScan } from './format/record-scan.js';
@@ -26,12 +27,16 @@ export interface StoredOutcome {
   readonly record: OutcomeRecord;
   readonly place: number;
   /** The task as the scheduler has given it again. It is delivered in place of the stored one. */
-  readonly given?: { readonly task: unknown };
+  readonly given?: { readonly task: unknown } | undefined;
 }
 
 /** Restores the failed attempts of a record. */
-export const historyOf = ({ task, failure }: OutcomeRecord, given?: StoredOutcome['given']): readonly FailedAttempt[] =>
-  decodeFailure({ ...(fromText(failure) as Failure), task: fromText(task), ...given });
+export const historyOf = (
+  { task, failure }: OutcomeRecord,
+  serializer: Serializer | undefined,
+  given?: StoredOutcome['given'],
+): readonly FailedAttempt[] =>
+  decodeFailure({ ...(fromText(failure) as Failure), task: fromText(task, serializer), ...given });
 
 /** Reads outcomes that the consumer has not taken, or all of them, to deliver them again. */
 export class StoredOutcomes {
@@ -80,7 +85,7 @@ export interface RestoredOutcomes {
 }
 
 /** Puts together what the pool can take at once: neighbours that have one result each. */
-export function restoredFrom(outcomes: readonly StoredOutcome[]): RestoredOutcomes[] {
+export function restoredFrom(outcomes: readonly StoredOutcome[], serializer?: Serializer): RestoredOutcomes[] {
   const groups: RestoredOutcomes[] = [];
   let values: unknown[] = [];
   let results: unknown[] = [];
@@ -90,7 +95,7 @@ export function restoredFrom(outcomes: readonly StoredOutcome[]): RestoredOutcom
     const { task, ms = 0, result, failure } = record;
     const isSingle = failure === undefined && record.results === undefined;
     if (!isSingle) {
-      groups.push(special(record, place, given));
+      groups.push(special({ record, place, given }, serializer));
       places = [];
       continue;
     }
@@ -98,8 +103,8 @@ export function restoredFrom(outcomes: readonly StoredOutcome[]): RestoredOutcom
       [values, results, times, places] = [[], [], [], []];
       groups.push({ restored: { values, results, times }, places });
     }
-    values.push(given ? given.task : fromText(task));
-    results.push(new Receipt(fromText(result), place));
+    values.push(given ? given.task : fromText(task, serializer));
+    results.push(new Receipt(fromText(result, serializer), place));
     times.push(ms);
     places.push(place);
   }
@@ -107,13 +112,13 @@ export function restoredFrom(outcomes: readonly StoredOutcome[]): RestoredOutcom
 }
 
 /** A task that has failed, or that gave any number of results. */
-function special(record: OutcomeRecord, place: number, given: StoredOutcome['given']): RestoredOutcomes {
+function special({ record, place, given }: StoredOutcome, serializer: Serializer | undefined): RestoredOutcomes {
   const { task, ms = 0, results = [], failure } = record;
   const several: SeveralResults = { open: results.length, outcome: place };
-  const receipts = results.map((each) => new Receipt(fromText(each), several));
-  const history = failure === undefined ? undefined : historyOf(record, given);
+  const receipts = results.map((each) => new Receipt(fromText(each, serializer), several));
+  const history = failure === undefined ? undefined : historyOf(record, serializer, given);
   return {
-    restored: { values: [given ? given.task : fromText(task)], results: receipts, times: [ms], history },
+    restored: { values: [given ? given.task : fromText(task, serializer)], results: receipts, times: [ms], history },
     places: [place],
   };
 }

@@ -1,6 +1,6 @@
 import { finished, type Readable, type Writable } from 'node:stream';
 import type { Ticket } from '../../../base/contract/pause.js';
-import { Claim, MOST_CARRIED } from './claim.js';
+import { Claim, MOST_CARRIED } from '../../../base/interop/claim.js';
 import { UnwrittenResults } from './unwritten-results.js';
 
 /** A stream that is not ended, such as standard output, has no event for an empty buffer. It is asked this often. */

@@ -1,7 +1,7 @@
+import { announce, type Claim } from '../../../base/interop/claim.js';
 import { Held } from '../../../base/interop/held.js';
 import type { Consumer, ResultConsumer } from '../../../pool/extension.js';
 import { Receipt, type TakenOutcomes } from '../taken-outcomes.js';
-import { announce, type Claim } from './claim.js';
 
 type Loop = Extract<ResultConsumer, { wanted: 'pulled values' }>['consumer'];
 type Outcomes = Extract<ResultConsumer, { wanted: 'outcomes' }>['consumer'];

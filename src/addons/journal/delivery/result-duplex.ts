@@ -1,7 +1,7 @@
 import { Duplex, type Writable } from 'node:stream';
 import type { Ticket } from '../../../base/contract/pause.js';
+import { Claim } from '../../../base/interop/claim.js';
 import type { KeptResults } from '../../../pool/extension.js';
-import { Claim } from './claim.js';
 import { followPipe, pipesOf } from './node-pipes.js';
 import { followWebPipes } from './web-pipes.js';
 

@@ -1,5 +1,5 @@
+import { MOST_CARRIED } from '../../../base/interop/claim.js';
 import type { HoldingIterator } from '../../../base/interop/held.js';
-import { MOST_CARRIED } from './claim.js';
 import { UnwrittenResults } from './unwritten-results.js';
 
 type Options = Parameters<ReadableStream['pipeTo']>[1];

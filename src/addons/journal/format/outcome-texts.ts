@@ -1,5 +1,6 @@
 import type { Task } from '../../../base/contract/task.js';
 import { cloneError } from '../../../base/serialization/clone-error.js';
+import type { Serializer } from '../../../base/serialization/serializer.js';
 import { toText } from './value-text.js';
 
 /** A record is read as one string, and V8 has none above 536 MB. The rest is room for what `isSmall`, and for the id. */
@@ -37,6 +38,11 @@ export class OutcomeTexts {
   private readonly texts = new WeakMap<object, string>();
   /** Size of the results so far, of tasks that give several. */
   private readonly sizes = new WeakMap<Task, number>();
+  private readonly serializer: Serializer | undefined;
+
+  constructor(serializer?: Serializer) {
+    this.serializer = serializer;
+  }
 
   /** See `ResultSink.check`. `value` is what is stored of the task. */
   check(task: Task, value: unknown, result: unknown, children: readonly unknown[] | undefined, isPart: boolean): void {
@@ -51,14 +57,14 @@ export class OutcomeTexts {
   /** Returns the text of a value that was checked, and forgets it. */
   take(value: unknown): string {
     const text = typeof value === 'object' && value !== null ? this.texts.get(value) : undefined;
-    if (text === undefined) return toText(value);
+    if (text === undefined) return toText(value, this.serializer);
     this.texts.delete(value as object);
     return text;
   }
 
   private add(size: number, root: string, value: unknown): number {
     try {
-      const text = toText(value);
+      const text = toText(value, this.serializer);
       if (typeof value === 'object' && value !== null) this.texts.set(value, text);
       return sizeWith(size, text);
     } catch (thrown) {

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { Serializer } from '../../../base/serialization/serializer.js';
 import { finish } from './checksum.js';
 import { encodeFailure } from './failure-codec.js';
 import { sizeWith } from './outcome-texts.js';
@@ -34,6 +35,8 @@ export interface Job {
   /** The option `solver` of the stream, and the option `job` of the journal. */
   readonly solver?: string | undefined;
   readonly text: string;
+  /** The sample of its serializer, as `toText` writes it. */
+  readonly sample?: string | undefined;
 }
 
 export interface Header {
@@ -58,13 +61,19 @@ export const attemptText = (worker: number, at: number, ranMs: number | undefine
   `,"worker":${worker},"at":${at}${ranMs === undefined ? '' : `,"ms":${Math.round(ranMs * 1000) / 1000}`}${attempts > 1 ? `,"attempts":${attempts}` : ''}`;
 
 /** Any failure gets its record. A task that cannot be stored is described, and an error that is too large is cut. */
-export function failureText(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[], at: number): string {
+export function failureText(
+  task: unknown,
+  last: FailedAttempt,
+  history: readonly FailedAttempt[],
+  at: number,
+  serializer?: Serializer,
+): string {
   const described = (): string => inspect(task, { breakLength: Number.POSITIVE_INFINITY, customInspect: false });
   const cut = (): FailedAttempt => ({ ...last, logs: undefined, error: new Error(last.error.message.slice(0, 1000)) });
   for (const text of [
-    () => wholeFailureText(task, last, history, at),
-    () => wholeFailureText(described(), last, history, at),
-    () => wholeFailureText(task, cut(), [cut()], at),
+    () => wholeFailureText(toText(task, serializer), last, history, at),
+    () => wholeFailureText(toText(described()), last, history, at),
+    () => wholeFailureText(toText(task, serializer), cut(), [cut()], at),
   ]) {
     try {
       const whole = text();
@@ -74,14 +83,14 @@ export function failureText(task: unknown, last: FailedAttempt, history: readonl
       // The next one leaves out something else.
     }
   }
-  return wholeFailureText('a task that cannot be stored', cut(), [cut()], at);
+  return wholeFailureText('"a task that cannot be stored"', cut(), [cut()], at);
 }
 
-function wholeFailureText(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[], at: number): string {
+function wholeFailureText(task: string, last: FailedAttempt, history: readonly FailedAttempt[], at: number): string {
   const logs = last.logs && `,"logs":${JSON.stringify(last.logs.map(({ text }) => text))}`;
   const cause: unknown = last.error.cause ?? last.error;
   const error = JSON.stringify(String(cause instanceof Error ? `${cause.name}: ${cause.message}` : last.error.message));
-  return `,"error":${error}${attemptText(last.workerId, at, last.ranMs, last.attempt)}${logs ?? ''},"task":${toText(task)},"failure":${toText(encodeFailure(undefined, last, history))}`;
+  return `,"error":${error}${attemptText(last.workerId, at, last.ranMs, last.attempt)}${logs ?? ''},"task":${task},"failure":${toText(encodeFailure(undefined, last, history))}`;
 }
 
 export const startedText = (at: number, cut: number, job: Job): string =>

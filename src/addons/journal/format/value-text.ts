@@ -1,9 +1,11 @@
 import { deserialize, serialize } from 'node:v8';
 import { loadedSerializers } from '#platform';
+import { RearguardError } from '../../../base/errors/error-classes.js';
 import { MAX_ARGUMENTS } from '../../../base/interop/moved-value.js';
 import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
 import { pack, unpack } from '../../../base/serialization/pack-values.js';
 import { SeenObjects } from '../../../base/serialization/seen-objects.js';
+import type { Serializer } from '../../../base/serialization/serializer.js';
 import { hasNoNames } from '../../../base/serialization/value-format.js';
 
 /** The only property of an object that stands for a value which JSON cannot hold. */
@@ -13,6 +15,9 @@ type PackedText = readonly [bytes?: string, natives?: string];
 /** The same for what the serializers of threads.js have made: of a value, or of the arguments at some positions of a task. */
 const SERIALIZED = '$serialized';
 type SerializedText = readonly [value: unknown, positions?: readonly number[]];
+
+/** The same for what the option `serializer` has made. */
+const ENCODED = '$encoded';
 
 let serializers: Serializers | undefined;
 const threadsJs = (): Serializers => (serializers ??= loadedSerializers());
@@ -24,13 +29,16 @@ const LONG_ARRAY = 256;
 
 /**
  * Writes a value as JSON. What JSON would change, such as dates, maps, bytes and an object that is held twice, is packed
- * as it is for a worker, and becomes `{"$packed": […]}` in base64. So whatever has travelled comes back equal.
+ * as it is for a worker, and becomes `{"$packed": […]}` in base64. So whatever has travelled comes back equal. A
+ * serializer encodes it first.
  *
  * @throws DOMException: `DataCloneError`, if a part of it exists only in this process. Or what a getter throws.
  */
-export function toText(value: unknown): string {
+export function toText(value: unknown, serializer?: Serializer): string {
   if (value === undefined) return `{"${PACKED}":[]}`;
-  if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value)) return JSON.stringify(value);
+  if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value))
+    return JSON.stringify(value);
+  if (serializer) return `{"${ENCODED}":${packedText(serializer.encode(value))}}`;
   return serializedText(value) ?? packedText(value);
 }
 
@@ -61,7 +69,11 @@ function serializedText(value: unknown): string | undefined {
 }
 
 /** Restores a value from the parsed text of `toText`. */
-export function fromText(parsed: unknown): unknown {
+export function fromText(parsed: unknown, serializer?: Serializer): unknown {
+  if (isEncoded(parsed)) {
+    if (serializer) return serializer.decode(fromText(parsed[ENCODED]));
+    throw new RearguardError('the journal was written with a serializer: use readJournal(path, { serializer })');
+  }
   if (isSerialized(parsed)) {
     const [text, positions] = parsed[SERIALIZED];
     const made = fromText(text) as unknown[];
@@ -76,11 +88,12 @@ export function fromText(parsed: unknown): unknown {
 const base64 = ({ buffer, byteOffset, length }: Uint8Array): string =>
   Buffer.from(buffer, byteOffset, length).toString('base64');
 
-const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } =>
-  typeof value === 'object' && value !== null && PACKED in value && Object.keys(value).length === 1;
+const hasOnly = (key: string, value: unknown): boolean =>
+  typeof value === 'object' && value !== null && key in value && Object.keys(value).length === 1;
 
-const isSerialized = (value: unknown): value is { readonly [SERIALIZED]: SerializedText } =>
-  typeof value === 'object' && value !== null && SERIALIZED in value && Object.keys(value).length === 1;
+const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } => hasOnly(PACKED, value);
+const isSerialized = (value: unknown): value is { readonly [SERIALIZED]: SerializedText } => hasOnly(SERIALIZED, value);
+const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } => hasOnly(ENCODED, value);
 
 /** Whether JSON gives the same value back. */
 function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {

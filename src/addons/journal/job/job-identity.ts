@@ -2,8 +2,11 @@ import { createHash } from 'node:crypto';
 import { readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { Serializer } from '../../../base/serialization/serializer.js';
+import { canRead, type Sample, sampleOf } from '../../../base/wire/serializer-sample.js';
 import type { KeptStream } from '../../../pool/extension.js';
 import type { Job } from '../format/record-text.js';
+import { fromText, toText } from '../format/value-text.js';
 
 /** What a bundler puts before the extension: 8 letters and digits of Rollup, Vite or esbuild, or hexadecimal of webpack. */
 const HASH = /[.-]([\w-]{8}|[\da-f]{9,})(?=\.[cm]?js$)/;
@@ -19,7 +22,7 @@ const RANDOM = /[A-Z].*[A-Z\d]|\d.*[A-Z]|^(?=.*\d)(?=.*[a-f])[\da-f]+$/;
 export function jobOf({ crew, options }: KeptStream, text: string, path: string, real: string): Job {
   const { worker } = crew;
   const url = worker?.kind === 'url' ? worker.url : undefined;
-  const rest = { solver: options.solver, text };
+  const rest = { solver: options.solver, text, sample: crew.serializer && toText(sampleOf(crew.serializer, 'pool')) };
   if (url?.protocol === 'file:')
     return { ...fileOf(fileURLToPath(url), dirname(resolve(path)), dirname(real)), ...rest };
   // Nothing tells a function that was mended from another one.
@@ -67,3 +70,9 @@ function attempt<V>(read: () => V): V | undefined {
     return undefined;
   }
 }
+
+export const OTHER_SERIALIZER = 'this journal was written with another option serializer: give the same';
+
+/** Whether a serializer reads what a job has stored. What was stored without one can be read with any. */
+export const canReadJob = (serializer: Serializer | undefined, job: Job | undefined): boolean =>
+  !job?.sample || canRead(serializer, fromText(JSON.parse(job.sample)) as Sample, 'pool');
