@@ -99,11 +99,19 @@ export function tie(child) {
 }
 
 /**
- * Starts a server on 127.0.0.1 with JetStream in a folder of its own. `config` is added to the configuration of the server.
+ * Starts a server on `host` with JetStream in a folder of its own. `config` is added to the configuration of the server, and `prefix` is put before its command.
  * After `kill` or `stop`, `start` uses the same port and folder again. `close` stops the server and removes the folder.
- * @param {{ bin?: string, port?: number, monitorPort?: number, config?: string, jetstream?: string }} options
+ * @param {{ bin?: string, host?: string, prefix?: string[], port?: number, monitorPort?: number, config?: string, jetstream?: string }} options
  */
-export async function startNatsServer({ bin, port = -1, monitorPort = -1, config = '', jetstream = '' } = {}) {
+export async function startNatsServer({
+  bin,
+  host = '127.0.0.1',
+  prefix = [],
+  port = -1,
+  monitorPort = -1,
+  config = '',
+  jetstream = '',
+} = {}) {
   const binary = bin ?? findNatsServer().bin;
   if (binary === undefined) throw new Error(`no nats-server ≥ ${LEAST_VERSION}: npm run nats:server`);
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-nats-'));
@@ -116,10 +124,10 @@ export async function startNatsServer({ bin, port = -1, monitorPort = -1, config
     /** @type {import('node:child_process').ChildProcess | undefined} */
     child: undefined,
     get url() {
-      return `nats://127.0.0.1:${server.port}`;
+      return `nats://${host}:${server.port}`;
     },
     get monitor() {
-      return `http://127.0.0.1:${server.monitorPort}`;
+      return `http://${host}:${server.monitorPort}`;
     },
     /** @returns {Promise<void>} */
     async start({ hasJetStream = true } = {}) {
@@ -127,10 +135,10 @@ export async function startNatsServer({ bin, port = -1, monitorPort = -1, config
       const file = join(folder, 'server.conf');
       writeFileSync(
         file,
-        `host: 127.0.0.1\nport: ${server.port}\nhttp: "127.0.0.1:${server.monitorPort}"\n` +
+        `host: ${host}\nport: ${server.port}\nhttp: "${host}:${server.monitorPort}"\n` +
           `jetstream { enabled: ${hasJetStream}\n  store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
       );
-      const [command, ...args] = [...mortally(), binary, '--config', file];
+      const [command, ...args] = [...prefix, ...mortally(), binary, '--config', file];
       const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
       tie(child);
       server.child = child;
@@ -181,9 +189,9 @@ function ready(child, server) {
     createInterface({ input: child.stderr }).on('line', (line) => {
       said.push(line);
       server.log.push(line);
-      const [, client] = /client connections on 127\.0\.0\.1:(\d+)/.exec(line) ?? [];
+      const [, client] = /client connections on [\d.]+:(\d+)/.exec(line) ?? [];
       if (client) server.port = Number(client);
-      const [, monitor] = /http monitor on 127\.0\.0\.1:(\d+)/.exec(line) ?? [];
+      const [, monitor] = /http monitor on [\d.]+:(\d+)/.exec(line) ?? [];
       if (monitor) server.monitorPort = Number(monitor);
       if (!line.includes('Server is ready')) return;
       clearTimeout(timer);

@@ -25,7 +25,7 @@ export default defineConfig({
     projects: [
       fullSize('explorer'),
       onServer('nats', CACHED, 'test/{nats,contract}/**/*.test.ts'),
-      onServer('nats-newest', CACHED_NEWEST, 'test/nats/faults/*.test.ts'),
+      onServer('nats-newest', CACHED_NEWEST, 'test/nats/faults/*.test.ts', 'test/nats/permissions.test.ts'),
       { extends: true, test: { name: 'chaos', include: ['test/chaos/*.test.ts'] } },
       fullSize('properties'),
       fullSize('isolated'),

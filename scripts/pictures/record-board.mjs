@@ -3,7 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
-import { natsPool, serveBoard, serveWorkers } from 'rearguard/nats';
+import { natsPool, serveWorkers } from 'rearguard/nats';
+import { serveBoard } from 'rearguard/report';
 import { inlineWorker } from 'rearguard/testing';
 import { findBrowser } from '../browsers.mjs';
 import { startNatsServer } from '../nats-server.mjs';

@@ -1,5 +1,6 @@
 import { firstValueFrom, Subject, take } from 'rxjs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { RevocableTasks } from '../../src/base/wire/task-claims.js';
 import { describeBoth, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
 import { all, expectEnd, latest, report, until } from '../support/mission.js';
@@ -67,6 +68,27 @@ describeBoth((hire) => {
     await crew.seen('end', 399);
     crew.openGate(1);
     expect(sorted((await ended).results)).toEqual(range(400));
+  });
+
+  it('still takes tasks back after a worker has begun all that it was asked for', async () => {
+    const crew = hire({ size: 2 });
+    let gate = 1;
+    const revoke = vi.spyOn(RevocableTasks.prototype, 'revoke').mockImplementationOnce(() => {
+      // The worker wins the race for each task, and so has nothing to say.
+      crew.openGate(gate);
+      return Object.assign([], { isPart: true } as const);
+    });
+    onTestFinished(() => revoke.mockRestore());
+    const scheduler = new Subject<Job>();
+    const ended = report(crew.mission(scheduler, { batch: 50 }));
+    for (; gate <= 6; gate++) {
+      for (const job of jobs(200)) scheduler.next(job.n === 120 ? { ...job, gate } : job);
+      await crew.seen('end', 200 * gate - 1);
+      crew.openGate(gate);
+      await crew.seen('end', 200 * gate);
+    }
+    scheduler.complete();
+    expect((await ended).results).toHaveLength(1_200);
   });
 
   it.each(['unsubscribe', 'signal', 'terminate'])('aborts and releases everything once on %s', async (how) => {

@@ -22,9 +22,10 @@ describeBoth((hire) => {
     expect(latest(pool.status$)).toMatchObject({ phase: 'running', done: 300 });
   });
 
-  it('reports outcomes with their facts', async () => {
+  it('reports outcomes with their facts', async ({ task }) => {
     const tasks: Job[] = [{ n: 7 }, { n: 8, fault: 'throw' }];
-    const facts = { workerId: expect.any(Number), queuedMs: expect.any(Number), ranMs: expect.any(Number) };
+    const where = task.suite?.name.includes('many machines') && { host: expect.any(String) };
+    const facts = { ...where, workerId: expect.any(Number), queuedMs: expect.any(Number), ranMs: expect.any(Number) };
     expect(
       await all(
         hire()

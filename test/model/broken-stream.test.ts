@@ -101,6 +101,20 @@ describe('a result stream', () => {
       expect(await resultsOf(fleet.run(chores(20, { ms: 1_000 })))).toHaveLength(20);
     }));
 
+  it('is never purged to its end, because a server that is killed meanwhile counts from 1 again', () =>
+    withFleet(async (fleet) => {
+      const left: number[] = [];
+      changeStream('RESULTS', (stream) => ({
+        purge(before, reply) {
+          stream.purge(before, reply);
+          stream.info((...[, info]) => info && left.push(info.last - info.first + 1));
+        },
+      }));
+      fleet.host();
+      await resultsOf(fleet.run(chores(3, { ms: 5_000 })));
+      expect(Math.min(...left)).toBe(1);
+    }));
+
   it('is not blamed for the last words of a dead host', () =>
     withFleet(async (fleet) => {
       breakResults((now) => now < 5_000);
@@ -122,11 +136,18 @@ describe('a result stream', () => {
     }));
 });
 
-it('the stream of shared limits is named if it cannot be read', () =>
+it('the bucket of shared limits is named if it stores nothing', () =>
   withFleet(async (fleet) => {
-    makeUnreadable('CLAIMS');
+    const { bucket: real } = InlineConnection.prototype;
+    const spy = vi.spyOn(InlineConnection.prototype, 'bucket').mockImplementation(function (
+      this: InlineConnection,
+      name,
+    ) {
+      return { ...real.call(this, name), update: (...[, , , reply]) => void sleep(1_500).then(() => reply(NO_ANSWER)) };
+    });
+    onTestFinished(() => spy.mockRestore());
     fleet.host();
     const call = fleet.open({ shared: { concurrency: 1 } }).run({ name: 'a' });
     await settle('the call has ended', [call]);
-    await expect(call).rejects.toThrow(/_CLAIMS.*cannot be read/);
+    await expect(call).rejects.toThrow(/_LIMITS.*cannot be used/);
   }));

@@ -273,32 +273,45 @@ it.each([{}, { values: 3 }])('an ordered stream of an open pool limits by bytes 
   }),
 );
 
-it.each([
-  [24, 1],
-  [1, 24],
-])('%i hosts and %i controllers send none of them more at a time than a server keeps for it', (hosts, controllers) =>
+it('calls go on after the streams of the pool were deleted, also one that was in them', () =>
+  withFleet(async (fleet) => {
+    fleet.host();
+    const pool = fleet.open();
+    await settle(
+      'the first calls have ended',
+      chores(20).map((chore) => pool.run(chore)),
+    );
+    fleet.nats.host('h0').cutOff(500);
+    const call = pool.run({ name: 'lost' });
+    await pass(100);
+    fleet.nats.deleteStreams();
+    await pass(14_000);
+    expect(fleet.executionsOf('lost')).toHaveLength(1);
+    expect(await call).toBe('lost');
+  }));
+
+it('tasks and results are deleted from the server a second after they were read', () =>
+  withFleet(async (fleet) => {
+    fleet.host();
+    await settle('the call has ended', [fleet.open().run({ name: 'call' })]);
+    await pass(1_000);
+    expect(fleet.nats.storedBytes).toBe(0);
+  }));
+
+it('a pool whose messages find no room says so', () =>
   withFleet(
     async (fleet) => {
-      for (let made = 0; made < hosts; made++) fleet.host({ concurrency: controllers });
-      const pools = Array.from({ length: controllers }, () => fleet.open());
-      await pass(500);
-      const sent = new Map<string, number>();
-      const { publish } = InlineConnection.prototype;
-      onTestFinished(() => void Object.assign(InlineConnection.prototype, { publish }));
-      InlineConnection.prototype.publish = function (subject, bytes) {
-        const burst = `${subject} ${Date.now()}`;
-        sent.set(burst, (sent.get(burst) ?? 0) + bytes.length);
-        publish.call(this, subject, bytes);
-      };
-      const tasks = chores(hosts, { padding: 'x'.repeat(3e6) });
-      const calls = Promise.all(pools.flatMap((pool) => tasks.map((task) => pool.run(task))));
-      await pass(1_000);
-      await calls;
-      expect(Math.max(...sent.values())).toBeLessThan(48e6);
+      const told = warnings();
+      fleet.host();
+      void fleet
+        .open()
+        .run({ name: 'call', padding: ' '.repeat(20_000) })
+        .catch(() => undefined);
+      await pass(16_000);
+      expect(`${told}`).toContain('the server does not store its messages');
     },
-    { delay: 5 },
-  ),
-);
+    { storageBytes: 10_000 },
+  ));
 
 it('a host and a controller each warn once of messages from another version', () =>
   withFleet(async (fleet) => {

@@ -6,12 +6,12 @@ import { latest } from '../support/mission.js';
 /** The smallest stream. A run needs two. */
 const STREAM = 2 ** 16;
 
-/** Returns what counts the streams on the server. */
+/** Returns what counts the streams of runs on the server. */
 function streamCount(): () => number {
   const create = vi.spyOn(StreamStore.prototype, 'create');
   onTestFinished(() => create.mockRestore());
   return () => {
-    const names = new Set(create.mock.calls.map(([name]) => name));
+    const names = new Set(create.mock.calls.map(([name]) => name).filter((name) => !name.endsWith('_REQUESTS')));
     return [...names].filter((name) => (create.mock.contexts[0] as StreamStore).info(name)[1]).length;
   };
 }

@@ -69,6 +69,15 @@ function partsOf({ head, stages, shared, end }: Pipe): Part[] {
   return [...ofOperators(head), ...stages.flatMap(ofStage), { plain: identity, inputs, outputs: 0 }];
 }
 
+/** Returns how many inputs a part may be done with, if it has room for `outputs` beyond those that were taken. */
+function mayBeDone(needs: readonly number[], taken: number, outputs: number): number {
+  if (taken + outputs === 0) return 0;
+  const inOrder = needs[taken + outputs - 1] ?? Infinity;
+  // A generator may still run while later ones end. Those that end without a result take no room.
+  const ahead = [...new Set(needs.slice(taken))].slice(0, outputs).filter((need) => need > inOrder);
+  return (ahead.at(-1) ?? inOrder) - ahead.length;
+}
+
 /** Runs the pipe without pools. Returns its values, and how many the source may give before the end has taken more. */
 function reference(pipe: Pipe): { values: number[]; mayPull: (taken: number) => number } {
   let values = Array.from({ length: pipe.count }, (_, n) => n);
@@ -83,7 +92,7 @@ function reference(pipe: Pipe): { values: number[]; mayPull: (taken: number) => 
       values.push(value);
       needs.push(read);
     });
-    mayPull = (taken) => earlier(taken + outputs === 0 ? inputs : (needs[taken + outputs - 1] ?? Infinity) + inputs);
+    mayPull = (taken) => earlier(mayBeDone(needs, taken, outputs) + inputs);
   }
   return { values, mayPull };
 }
@@ -124,6 +133,19 @@ async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
   return { values, takenAtPull };
 }
 
+/** In its first stage, a task without a result ends while the one before it is still at its three. */
+const EMPTY_TASK_OVERTAKES: Pipe = {
+  count: 250,
+  isAsync: false,
+  head: [{ name: 'pairwise', k: 3 }],
+  stages: [
+    { kind: 'shared pool', resultBytes: undefined, most: 3, ms: [0, 1], after: [{ name: 'skip', k: 3 }] },
+    { kind: 'workerPool', resultBytes: 1, most: undefined, ms: [3], after: [{ name: 'windowCount', k: 2 }] },
+  ].map((stage) => ({ ...stage, crew: { size: 1, concurrency: 2, queueCapacity: 5 }, resultCapacity: 2 }) as Stage),
+  shared: { size: 1, concurrency: 2, queueCapacity: 12 },
+  end: 'mapAsync',
+};
+
 test('a pipe of ordered stages gives the values of the same pipe without pools, ends, and is never too far ahead', async () => {
   let limited = 0;
   await fc.assert(
@@ -136,7 +158,7 @@ test('a pipe of ordered stages gives the values of the same pipe without pools, 
       if (expected.mayPull(0) < pipe.count) limited++;
     }),
     // To shrink a pipe takes minutes.
-    { ...runs(70), endOnFailure: true },
+    { ...runs(70), examples: [[EMPTY_TASK_OVERTAKES]], endOnFailure: true },
   );
   // A bound above the number of values proves nothing.
   expect(limited).toBeGreaterThan(scaled(30));

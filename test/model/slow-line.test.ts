@@ -1,22 +1,26 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { InlineConnection } from '../../src/addons/testing/nats/inline-connection.js';
 import { chores, pass, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
 import { latest } from '../support/mission.js';
 
-/** All that controllers publish goes through one line. */
+/** All that controllers publish and store goes through one line. */
 function throttleControllers(bytesPerMs: number): void {
-  const { publish } = InlineConnection.prototype;
+  const { prototype } = InlineConnection;
+  const { publish, stream } = prototype;
+  onTestFinished(() => void Object.assign(prototype, { publish, stream }));
   let freeAt = 0;
-  const spy = vi.spyOn(InlineConnection.prototype, 'publish').mockImplementation(function (
-    this: InlineConnection,
-    subject,
-    bytes,
-  ) {
-    if (this.client.role === 'host') return publish.call(this, subject, bytes);
-    freeAt = Math.max(freeAt, Date.now()) + Math.ceil(bytes.length / bytesPerMs);
-    void sleep(freeAt - Date.now()).then(() => publish.call(this, subject, bytes));
-  });
-  onTestFinished(() => spy.mockRestore());
+  const inTurn = ({ client }: InlineConnection, { length }: Uint8Array, send: () => void): void => {
+    if (client.role === 'host') return send();
+    freeAt = Math.max(freeAt, Date.now()) + Math.ceil(length / bytesPerMs);
+    void sleep(freeAt - Date.now()).then(send);
+  };
+  prototype.publish = function (subject, bytes) {
+    inTurn(this, bytes, () => publish.call(this, subject, bytes));
+  };
+  prototype.stream = function (...names) {
+    const real = stream.apply(this, names);
+    return { ...real, append: (bytes, ...rest) => inTurn(this, bytes, () => real.append(bytes, ...rest)) };
+  };
 }
 
 it('on a slow line, large tasks do not hold up the signs of life of a controller', () =>

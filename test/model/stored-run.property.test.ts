@@ -124,7 +124,7 @@ describe('a stored run, with any features', () => {
     'makes each attempt once, and keeps the waits between them, if only controllers die',
     holds(scenarios([...TAKEOVERS, ...HOST_CHANGES], { isLossy: false }), async (fleet, scenario) => {
       const { controllers, tasks, results, deliveries, executions } = await play(fleet, scenario);
-      expect(fleet.nats.storedBytes, 'bytes left').toBe(0);
+      expect(fleet.runStreams, 'streams left').toEqual([]);
       const settled = controllers.map(({ pool$ }) => latest(pool$.status$)).map(({ done, failed }) => done + failed);
       expect(Math.max(...settled), 'tasks counted').toBe(withChildren(tasks).length);
       const { grouping, order, retryMs = 0 } = scenario.features;
@@ -197,7 +197,7 @@ describe('a stored run, with any features', () => {
       async (fleet, scenario) => {
         const { tasks, results, executions } = await play(fleet, scenario);
         // A controller that is drained while it waits leaves the run to the next one.
-        if (fleet.nats.storedBytes > 0) return;
+        if (fleet.runStreams.length > 0) return;
         const begun = tasks.findLastIndex(({ name }) => executions.some(({ chore }) => chore.name === name));
         expectAll(results, tasks.slice(0, begun + 1));
       },
@@ -214,7 +214,7 @@ describe('a stored run, with any features', () => {
         const { pool$ } = start();
         await pass(after);
         await settle('the run has ended', [pool$.terminate()]);
-        expect(fleet.nats.storedBytes, 'bytes left').toBe(0);
+        expect(fleet.runStreams, 'streams left').toEqual([]);
         expect(
           fleet.executions.filter(({ to }) => to > Date.now()),
           'running',

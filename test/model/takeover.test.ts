@@ -66,9 +66,9 @@ describe('the next controller of a run', () => {
       const spy = vi.spyOn(StreamStore.prototype, 'append');
       onTestFinished(() => spy.mockRestore());
       let refused = 0;
-      spy.mockImplementation(function (this: StreamStore, name, bytes, after) {
+      spy.mockImplementation(function (this: StreamStore, name, subject, bytes, after) {
         const isRefused = Buffer.from(bytes).includes('several#1') && refused++ === 0;
-        return isRefused ? fault('unavailable', 'not ready') : append.call(this, name, bytes, after);
+        return isRefused ? fault('unavailable', 'not ready') : append.call(this, name, subject, bytes, after);
       });
       const tasks = [
         { name: 'slow', ms: 5_000, key: 0 },
@@ -117,7 +117,7 @@ it('does not take fewer tasks than the run had for its end', () =>
     first.kill();
     const second = fleet.run(chores(2));
     await pass(10_000);
-    expect(`${second.ending}`).toContain('took 30 tasks from its scheduler, but this one has fewer');
+    expect(`${second.ending}`).toContain('belongs to another job');
   }));
 
 it('misses no hot value of a scheduler function while it connects', () =>

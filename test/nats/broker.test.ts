@@ -1,8 +1,11 @@
+import { rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, type Msg, type NatsConnection } from '@nats-io/transport-node';
 import { inlineNats } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { freePorts } from '../../scripts/nats-server.mjs';
+import { freePorts, startNatsServer } from '../../scripts/nats-server.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { connectBroker, streamOf } from '../support/nats/broker.js';
 import { natsServer } from '../support/nats/server.js';
@@ -92,6 +95,22 @@ describe.each([
     await expect.poll(stream.info, PATIENT).toMatchObject({ readers: 1 });
   });
 
+  it('is shared by subjects, and its readers begin again in a new stream of its name', async () => {
+    const broker = await connectBroker(connection()).broker;
+    const [mine, other] = [streamOf(broker, 'shared', 'mine'), streamOf(broker, 'shared', 'other')];
+    expect(await mine.create(Number.POSITIVE_INFINITY)).toMatchObject({ maxBytes: Number.POSITIVE_INFINITY });
+    for (const stream of [other, mine, other, mine]) await stream.append();
+    const reader = mine.follow(1);
+    expect(await reader.upTo(4)).toEqual([2, 4]);
+    await mine.purge(5);
+    expect(await other.follow(1).upTo(3)).toEqual([1, 3]);
+    expect(await mine.follow(1).upTo(await mine.append())).toEqual([5]);
+    await reader.upTo(5);
+    await mine.delete();
+    await mine.create();
+    expect(await reader.upTo(await mine.append())).toEqual([2, 4, 5, 1]);
+  });
+
   it('counts from 1, and goes on counting after a purge', async () => {
     const stream = await open('counted');
     expect(await stream.create(1_000)).toMatchObject({ first: 0, last: 0, maxBytes: 1_000, readers: 0 });
@@ -127,28 +146,74 @@ describe('a stream', () => {
     await expect(created).resolves.toMatchObject({ last: 0 });
   });
 
+  it('works on a connection from another copy of the client', async () => {
+    const require = createRequire(import.meta.url);
+    const loaded = Object.entries(require.cache).filter(([path]) => path.includes('@nats-io'));
+    for (const [path] of loaded) delete require.cache[path];
+    const copy: { connect: typeof connect } = require('@nats-io/transport-node');
+    Object.assign(require.cache, Object.fromEntries(loaded));
+    expect(copy.connect).not.toBe(connect);
+    const nc = await copy.connect({ servers: server().url });
+    onTestFinished(() => nc.close());
+    const stream = streamOf(await connectBroker(nc).broker, 'copied');
+    await expect(stream.append()).rejects.toMatchObject({ kind: 'unavailable' });
+    await stream.create();
+    expect(await stream.follow(1).upTo(await stream.append(1, 0))).toEqual([1]);
+    await expect(stream.append(1, 0)).rejects.toMatchObject({ kind: 'conflict' });
+  });
+
+  it('takes a limit if its account demands one, and leaves room for others', async () => {
+    const account = (name: string, limits: string) =>
+      `${name} { users: [{ user: ${name}, password: secret }], jetstream { max_bytes_required: true, ${limits} } }`;
+    const limits = { large: 'max_file: 1GB', small: 'max_file: 100MB', narrow: 'disk_max_stream_bytes: 10MB' };
+    const accounts = Object.entries(limits).map((entry) => account(...entry));
+    const strict = await startNatsServer({ config: `accounts { ${accounts.join('\n')} }` });
+    onTestFinished(strict.close);
+    const mebibytes: number[] = [];
+    for (const user of Object.keys(limits)) {
+      const broker = await connectBroker({ servers: strict.url, user, pass: 'secret' }).broker;
+      for (const name of ['requests', 'replies'])
+        mebibytes.push((await streamOf(broker, name).create(Number.POSITIVE_INFINITY)).maxBytes / 2 ** 20);
+    }
+    expect(mebibytes).toEqual([256, 256, 32, 32, 4, 4]);
+  });
+
   it('refuses replicas without a cluster', async () => {
     await expect((await open('alone')).create(1_000, 3)).rejects.toMatchObject({ kind: 'refused' });
   });
 });
 
 describe('a reader', () => {
-  it('begins again with few messages ahead if answers wait behind the messages', async () => {
+  it('asks for few messages at a time, and keeps its consumer through a silence that the line explains', async () => {
     const nc = await client();
     const stream = streamOf(await connectBroker(nc).broker, 'crowded');
     await stream.create();
     const sequences: number[] = [];
-    while (sequences.length < 16) sequences.push(await stream.append(500_000));
-    vi.useFakeTimers({ toFake: ['setInterval'] });
+    while (sequences.length < 120) sequences.push(await stream.append(sequences.length % 40 === 39 ? 500_000 : 1));
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
+    const batches: number[] = [];
     const publish = nc.publish.bind(nc);
-    vi.spyOn(nc, 'publish').mockImplementation((subject, ...rest) => {
-      publish(subject, ...rest);
-      if (subject.includes('STREAM.INFO')) vi.advanceTimersByTime(1_000);
+    vi.spyOn(nc, 'publish').mockImplementation((subject, data, options) => {
+      publish(subject, data, options);
+      if (!subject.includes('MSG.NEXT')) return;
+      // The messages of the second pull take a minute.
+      if (batches.push(JSON.parse(`${data}`).batch) === 2) vi.advanceTimersByTime(60_000);
     });
     const subscribe = vi.spyOn(nc, 'subscribe');
-    expect(await stream.follow(1).upTo(16)).toEqual(sequences);
-    expect(subscribe.mock.calls.length).toBeGreaterThan(1);
+    const reader = stream.follow(1);
+    expect(await reader.upTo(120)).toEqual(sequences);
+    reader.stop();
+    expect([Math.max(...batches), subscribe.mock.calls.length]).toEqual([16, 1]);
+  });
+
+  it('goes on after its consumer has fallen silent', async () => {
+    const nc = await client();
+    const stream = streamOf(await connectBroker(nc).broker, 'silent');
+    await stream.create();
+    const subscribe = nc.subscribe.bind(nc);
+    vi.spyOn(nc, 'subscribe').mockImplementationOnce((subject) => subscribe(subject, { callback: () => undefined }));
+    expect(await stream.follow(1).upTo(await stream.append())).toEqual([1]);
   });
 
   it('goes on after its consumer was deleted by hand', async () => {
@@ -172,7 +237,11 @@ describe('a reader', () => {
         callback: (error, message) => void (message.data.length === lost || options?.callback?.(error, message)),
       }),
     );
+    const publish = vi.spyOn(nc, 'publish');
     expect(await stream.follow(1).upTo(3)).toEqual([1, 2, 3]);
+    // The client must not make a consumer of its own beside the new one.
+    const serials = publish.mock.calls.flatMap(([subject]) => /CONSUMER\.CREATE\..*_(\d+)$/.exec(subject)?.[1] ?? []);
+    expect(new Set(serials).size).toBe(1);
   });
 
   it('does not take a gap for a purge before a new consumer has seen it', async () => {
@@ -187,6 +256,21 @@ describe('a reader', () => {
       subscribe(subject, { callback: (error, message) => options?.callback?.(error, skipping(message)) }),
     );
     expect(await stream.follow(1).upTo(3)).toEqual([1, 2, 3]);
+  });
+
+  it('of a shared stream begins again if the server has forgotten the last sequence', async () => {
+    const { broker, reconnection } = connectBroker(server().url);
+    const stream = streamOf(await broker, 'forgetful', 'mine');
+    await stream.create();
+    await stream.append();
+    const reader = stream.follow(2);
+    await reader.upTo(await stream.append());
+    const back = reconnection();
+    await server().kill();
+    rmSync(join(server().folder, 'store/jetstream/$G/streams/forgetful/msgs'), { recursive: true });
+    await server().start();
+    await back;
+    expect(await reader.upTo(await stream.append())).toEqual([2, 1]);
   });
 
   it('goes on after restarts of the server, in the same stream', async () => {
@@ -205,16 +289,6 @@ describe('a reader', () => {
     }
     expect(await reader.upTo(await stream.append())).toEqual([1, 2, 3]);
   });
-});
-
-it('frees a large message only after it was sent, and never one that shares its buffer', async () => {
-  const broker = await connectBroker(server().url).broker;
-  const [whole, part] = [new Uint8Array(5e5).fill(7), new Uint8Array(5e5).subarray(1)];
-  const heard = new Promise((resolve) => broker.subscribe('freed', (bytes) => resolve(bytes.at(-1))));
-  await streamOf(broker, 'freed').create(1_000);
-  broker.publish('freed', whole);
-  for (const bytes of [whole, part]) broker.free?.(bytes);
-  expect([await heard, whole.length, part.length]).toEqual([7, 0, 5e5 - 1]);
 });
 
 describe('disconnecting', () => {

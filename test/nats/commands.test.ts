@@ -53,6 +53,13 @@ describe('rearguard run --nats', () => {
     });
   });
 
+  it('insists on a version of the worker, and names the host in each outcome', async () => {
+    host('versions', 'any', '--worker-version 1.4');
+    const args = argsOf('run', 'versions', '--outcomes --worker-version 1.4 --journal j');
+    const { stdout } = await runCommand(args, ndjson({ do: 'echo', value: 1 }, { do: 'throw' }), temporaryFolder());
+    expect(stdout.match(/"host":"one"\}\n/g)).toHaveLength(2);
+  });
+
   it.each([
     ['named', '--solver survive', '1\n2\n'],
     ['batch', '--window 2,1h', '[1,2]\n[1,2]\n'],
@@ -100,7 +107,7 @@ describe('rearguard host', () => {
   });
 
   it.each([
-    ['keda.yaml', (text: string) => text.match(/--\w+=\S+/g) ?? []],
+    ['keda.yaml', (text: string) => text.match(/--[\w-]+=\S+/g) ?? []],
     [
       'rearguard-host@.service',
       (text: string) => /ExecStart=.* host (--name.*)/.exec(text.replaceAll('%i', 'primes'))?.[1]?.split(' ') ?? [],

@@ -80,7 +80,13 @@ describe('a user who may not do everything', () => {
   it.each<[string, (broker: Broker) => unknown]>([
     ['cannot publish to test.a', (broker) => broker.publish('test.a', new Uint8Array(1))],
     ['cannot subscribe to test.a', (broker) => broker.subscribe('test.a', () => undefined)],
-    ['cannot read the stream a', (broker) => streamOf(broker, 'a').follow(1)],
+    [
+      'cannot read the stream a',
+      (broker) =>
+        streamOf(broker, 'a')
+          .create()
+          .then(() => streamOf(broker, 'a').follow(1)),
+    ],
   ])('is told: %s', async (message, act) => {
     const { broker, failure } = connectBroker(as('limited'));
     act(await broker);

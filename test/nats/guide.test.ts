@@ -1,32 +1,75 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
+import { createConnection } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { connect } from '@nats-io/transport-node';
+import { natsPool, serveWorkers } from 'rearguard/nats';
+import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom } from 'rxjs';
 import { generate } from 'selfsigned';
 import { expect, it, onTestFinished } from 'vitest';
-import { findNatsServer } from '../../scripts/nats-server.mjs';
+import { GUIDE_FILES, type GuideServers, startAsInGuide } from '../support/nats/guide-servers.js';
+import { ROOT, start } from '../support/programs.js';
 
-const guide = readFileSync(new URL('../../docs/addons/many-machines.md', import.meta.url), 'utf8');
-const configurations = [...guide.matchAll(/^## (.+)$|^```conf\n([\s\S]*?)^```$/gm)].reduce<[string, string][]>(
-  (found, [, heading, text], index, all) => {
-    const section = all.slice(0, index).findLast(([, title]) => title !== undefined)?.[1];
-    if (heading === undefined) found.push([section ?? '', text ?? '']);
-    return found;
-  },
-  [],
-);
+async function started(...args: Parameters<typeof startAsInGuide>): Promise<GuideServers> {
+  const site = await startAsInGuide(...args);
+  onTestFinished(site.close);
+  return site;
+}
 
-it.each(configurations)('the server takes the configuration of the guide: %s', async (_section, text) => {
-  const folder = mkdtempSync(join(tmpdir(), 'rearguard-guide-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const file = join(folder, 'server.conf');
-  const { cert, private: key } = await generate(undefined, { keyType: 'ec', algorithm: 'sha256' });
-  const files = { CERTIFICATE: cert, KEY: key };
-  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
-  const here = (all: string, name: string): string => all.replace(`"${name}"`, `"${join(folder, name)}"`);
-  writeFileSync(file, Object.keys(files).reduce(here, text.replaceAll('/var/lib/nats', folder)));
-  const { bin } = findNatsServer();
-  // Throws with the message of the server if the configuration is not valid.
-  const said = execFileSync(bin ?? 'nats-server', ['--config', file, '-t'], { encoding: 'utf8', stdio: 'pipe' });
-  expect(said).toBe('');
+async function expectClosedToStrangers({ servers, nodes }: GuideServers, more = {}): Promise<void> {
+  for (const server of servers) await expect(connect({ servers: server, ...more })).rejects.toThrow(/Authorization/);
+  for (const { log } of nodes) expect(log.join('\n')).toContain('http monitor on 127.0.0.1:');
+}
+
+async function expectToRunAJob(site: GuideServers, more = {}, replicas = 1): Promise<void> {
+  const [name, worker] = ['divisors', inlineWorker((n: number) => 2 * n)];
+  await using _host = serveWorkers({ connection: { ...site.as('host'), ...more }, name, worker, size: 1 });
+  const connection = { ...site.as('controller'), ...more };
+  expect(await lastValueFrom(natsPool({ connection, name, replicas, scheduler: [21] }))).toBe(42);
+}
+
+it('the pages show no configuration of a server but those that are started here', () => {
+  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter((f) => f.endsWith('.md'));
+  const blocks = pages.flatMap((page) => [
+    ...readFileSync(join(ROOT, 'docs', page), 'utf8').matchAll(/^```conf\n([\s\S]*?)^```$/gm),
+  ]);
+  const files = ['nats-server.conf', 'nats-1.conf', 'users.conf', 'tls.conf'];
+  expect(blocks.map(([, block]) => block)).toEqual(files.map((file) => readFileSync(join(GUIDE_FILES, file), 'utf8')));
+});
+
+it('one server runs the first job with the commands of the guide, and refuses strangers', async () => {
+  const site = await started('nats-server.conf');
+  await expectClosedToStrangers(site);
+  const folder = join(ROOT, 'build/examples/many-machines');
+  const args = `host --name divisors --worker divisors.worker.js --size 1 --connection nats://${site.servers[0]} --user host --inbox-prefix _INBOX_host`;
+  const command = [join(ROOT, 'dist/node/command/rearguard.js'), ...args.split(' ')];
+  start('node', command, folder, { NATS_PASSWORD: site.as('host').pass });
+  const NATS_URL = `nats://controller:${site.as('controller').pass}@${site.servers[0]}`;
+  expect(await start('node', ['divisors.js'], folder, { NATS_URL }).ended).toMatchObject({
+    code: 0,
+    stdout: 'the most divisors up to 100,000 has 83160: 128\n',
+  });
+});
+
+it('a server with TLS runs a job, and refuses strangers', async () => {
+  const { cert, private: key } = await generate([{ name: 'commonName', value: 'localhost' }], {
+    keyType: 'ec',
+    algorithm: 'sha256',
+    extensions: [{ name: 'subjectAltName', altNames: [{ type: 2, value: 'localhost' }] }],
+  });
+  const site = await started('tls.conf', 1, { 'cert.pem': cert, 'key.pem': key });
+  await expectClosedToStrangers(site, { tls: { ca: cert } });
+  await expectToRunAJob(site, { tls: { ca: cert } });
+});
+
+it('a cluster runs a job with three copies, and refuses strangers, also as routes', async () => {
+  const site = await started('nats-1.conf', 3);
+  await expectToRunAJob(site, {}, 3);
+  await expectClosedToStrangers(site);
+  for (const { routePort } of site.nodes) {
+    const socket = createConnection(routePort, '127.0.0.1');
+    socket.write('CONNECT {}\r\n');
+    expect(await text(socket)).toContain('Authorization Violation');
+  }
 });

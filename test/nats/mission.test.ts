@@ -80,7 +80,7 @@ describe('a run over hosts', () => {
       const names: string[] = [];
       for await (const { config } of (await jetstreamManager(nc)).streams.list()) names.push(config.name);
       await nc.close();
-      expect(names.filter((each) => each.includes(`${name}_`))).toEqual([]);
+      expect(names.filter((each) => each.includes(`${name}_`))).toEqual([`RG_${name}_REQUESTS`]);
     }
   });
 

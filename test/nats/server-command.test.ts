@@ -58,10 +58,10 @@ test('passes over an old server on the PATH, and takes that in the cache', () =>
   expect(findServer({ PATH: home, XDG_CACHE_HOME: home }).file).toBe(join(home, 'rearguard/nats-server'));
 });
 
-test('says in one line how to get a server', async () => {
+test('says in one line that the server which was named is too old', async () => {
   const { code, stderr } = await server([], { NATS_SERVER_BIN: oldServerIn(temporaryFolder()) }).ended;
   expect(stderr).toMatch(
-    /^rearguard server: found no nats-server 2\.10\.27 or later \(.* is 2\.9\.10\): install .*\n$/,
+    /^rearguard server: found no nats-server 2\.10\.27 or later \(.* is 2\.9\.10\): name another one, .*\n$/,
   );
   expect(code).toBe(1);
 });
@@ -69,5 +69,11 @@ test('says in one line how to get a server', async () => {
 test('refuses a port that does not exist', async () => {
   const { code, stderr } = await server(['--listen', ':65536']).ended;
   expect(stderr).toContain('--listen must be :PORT or ADDRESS:PORT, with a port from 0 to 65535: got ":65536"');
+  expect(code).toBe(2);
+});
+
+test.each(['0.0.0.0:0', '[::]:0', '127.0.0.1.example:0'])('refuses to listen on %s', async (address) => {
+  const { code, stderr } = await server(['--listen', address]).ended;
+  expect(stderr).toContain('because this server asks for no password');
   expect(code).toBe(2);
 });

@@ -23,7 +23,7 @@ import { checkSerializer } from './protocol/check-serializer.js';
  *
  * Each outcome is stored before it is delivered. A controller that crashed and is restarted with the same `run` continues where it stopped, with its order, keys, child tasks and retries.
  * A controller that is started while another one leads the run waits, and takes over if the other one is silent for `leaseTimeout`. If the run ends there, it ends here in the same way.
- * With the option `journal`, outcomes go into that file instead, and nothing is stored on the server.
+ * With the option `journal`, outcomes go into that file instead, and the server keeps no run.
  *
  * **Backpressure** as in `workerPool`: `queueCapacity` and `queueBytes` limit the tasks, `resultCapacity` the results. Without a host, the run waits.
  *
@@ -56,7 +56,7 @@ export function natsPool<T, R, S = unknown, N extends string | undefined = undef
   return poolOf(checked, checked.journal ? unstoredRuns : storedRuns) as WorkerPool<P>;
 }
 
-/** Like `natsPool`, but stores nothing on the server, even without a journal. */
+/** Like `natsPool`, but keeps no run on the server, even without a journal. */
 export const unstoredNatsPool = (given: NatsPoolOptions<unknown, unknown>): WorkerPool<unknown> =>
   poolOf(checkNatsPool(given), unstoredRuns);
 
@@ -73,7 +73,7 @@ function storedRuns(options: CheckedRun): StartRun {
   };
 }
 
-/** Returns what starts runs that store nothing on the server. */
+/** Returns what starts runs that the server does not keep. */
 function unstoredRuns(options: CheckedRun): StartRun {
   const request = streamOf(options.scheduler, options);
   return (consumer, inContext, started, ended) => {

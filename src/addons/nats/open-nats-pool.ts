@@ -20,7 +20,7 @@ import { checkSerializer } from './protocol/check-serializer.js';
  * results   ---B-A--------(C|)
  * ```
  *
- * No task is stored on the server. Tasks survive the loss of a host and a restart of the server. If this process dies, the hosts abort its tasks after `ackWait`.
+ * The server stores tasks and results only while they are on their way. Tasks survive the loss of a host and a restart of the server. If this process dies, the hosts abort its tasks after `ackWait`, and end a worker that has not given up after `grace`.
  * Tasks wait while there is no host, or none can start a worker. `resize` throws: each host has its own size. The connection keeps the process alive until the pool is closed.
  *
  * @typeParam T - task; anything that can be cloned, except shared memory. Like all type parameters, it is inferred: give `name` its types with `HostsOf`.

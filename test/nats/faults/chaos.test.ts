@@ -1,18 +1,18 @@
 import { test } from 'vitest';
+import { planOf, settingsOf } from '../../../bench/nats/chaos/plan.mjs';
 import { runSeed } from '../../../bench/nats/chaos/run.mjs';
-import { FEATURES } from '../../../bench/nats/chaos/workload.mjs';
 
-// For ten seeds and more tasks, run `npm run chaos:nats`.
-test.concurrent.for([
-  { what: 'all features, ordered', seed: 1, features: FEATURES },
-  { what: 'all features, by priority', seed: 2, features: FEATURES },
-  // With keys, a new controller begins only when no task of the last one runs.
-  { what: 'no keys', seed: 3, features: FEATURES.filter((feature) => feature !== 'key') },
-])(
-  'five kills of hosts, controller and server break no promise: $what',
-  { timeout: 180_000 },
-  async (settings, { expect }) => {
-    const { struck, complaints } = await runSeed({ ...settings, tasks: 400, ms: 10, kills: 5, slots: 8, bytes: 0 });
-    expect({ struck, complaints }).toEqual({ struck: 5, complaints: [] });
+// For clusters, long partitions and the limit of 15 s, run `npm run chaos:nats` on an idle machine.
+test.concurrent.for([settingsOf(1), settingsOf(2)])(
+  'a partition and kills of all processes break no promise of $subject',
+  { timeout: 240_000 },
+  async (seed, { expect }) => {
+    const settings = { ...seed, bin: process.env.NATS_SERVER_BIN, ackWait: 3_000, limitMs: Number.POSITIVE_INFINITY };
+    const plan = planOf(settings, ['cut-host', 'kill-source', 'kill-all']).map((fault) =>
+      // Long enough for the host to lose its tasks.
+      fault.kind === 'cut-host' ? { ...fault, forMs: 4_000 } : fault,
+    );
+    const { struck, complaints, logs } = await runSeed(settings, plan);
+    expect({ struck, complaints, logs }).toEqual({ struck: 3, complaints: [], logs: undefined });
   },
 );

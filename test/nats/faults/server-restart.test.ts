@@ -44,7 +44,7 @@ it('no task runs twice if the server is frozen for longer than ackWait', async (
   expect(latest(host.status$)).toMatchObject({ done: 1, redelivered: 0 });
 });
 
-it('a server that comes back without JetStream is named, and calls go on', async () => {
+it('a server that comes back without JetStream is named, to a run and to calls', async () => {
   const own = await startNatsServer();
   onTestFinished(own.close);
   const calls = openNatsPool(hosted(own.url).pool);
@@ -54,8 +54,8 @@ it('a server that comes back without JetStream is named, and calls go on', async
   await own.kill();
   await own.start({ hasJetStream: false });
   expect(String(await end)).toMatch(/^ConnectionError: .*without JetStream: start it with --jetstream$/);
-  expect(await calls.run(2)).toBe(2);
-  await calls.close();
+  await expect(calls.run(2)).rejects.toThrow('without JetStream');
+  await calls.terminate().catch(() => undefined);
 });
 
 it('tasks and results that were on their way arrive once', async () => {

@@ -44,10 +44,19 @@ it('it fails if the leader was left', async () => {
 it('it completes if the leader has delivered everything', async () => {
   const { pool, tasks$, leader$, standby } = await withStandby();
   const leader = endOf(leader$);
+  tasks$.next(1);
+  tasks$.next(2);
   tasks$.complete();
   expect(await standby).toEqual([]);
   await leader;
   expect(await streamsOf(server().url, pool.name)).toEqual([]);
+});
+
+it('it is refused if the leader had other tasks', async () => {
+  const { tasks$, standby } = await withStandby();
+  for (const task of [1, 7]) tasks$.next(task);
+  tasks$.complete();
+  expect(await standby).toMatchObject({ name: 'OptionError', option: 'run' });
 });
 
 it('it takes over a run that is kept, without waiting for the lease', async () => {

@@ -66,6 +66,8 @@ export class Fleet {
   readonly nats: InlineNats;
   readonly executions: Execution[] = [];
   readonly hosts: WorkerHost[] = [];
+  /** Known once something was stored. */
+  store: StreamStore | undefined;
   readonly runsBegunAt: number[] = [];
   private readonly running = new Map<Execution, AbortController>();
   readonly killed = new Set<string>();
@@ -73,6 +75,11 @@ export class Fleet {
 
   constructor(network: InlineNatsOptions) {
     this.nats = inlineNats(network);
+  }
+
+  /** The streams that the stored run has on the server. */
+  get runStreams(): string[] {
+    return ['RG_pool_main_STATE', 'RG_pool_main_RESULTS'].filter((name) => this.store?.info(name)[1]);
   }
 
   /** Starts a host. They are called h0, h1 and so on. */
@@ -234,8 +241,9 @@ export async function withFleet(test: (fleet: Fleet) => Promise<void>, network: 
     const fleet = new Fleet(network);
     const { append } = StreamStore.prototype;
     // Not a spy, which would keep every message.
-    StreamStore.prototype.append = function (name, bytes, after) {
-      const answer = append.call(this, name, bytes, after);
+    StreamStore.prototype.append = function (name, subject, bytes, after) {
+      fleet.store = this;
+      const answer = append.call(this, name, subject, bytes, after);
       if (after === 0 && !answer[0]) fleet.runsBegunAt.push(Date.now());
       return answer;
     };

@@ -7,9 +7,9 @@ import type { TaskScript } from './script.js';
 
 export type Fate = 'done' | 'failed' | 'cancelled';
 
-/** Returns the failed attempts of a task that its feed has seen. */
-export const countedAttempts = ({ history = [], value }: Task): number =>
-  history.length - Number((value as TaskScript).isInherited === true);
+/** Returns the failed attempts of a task that its feed has seen. One that was lost with a whole batch has no record in its history. */
+export const countedAttempts = ({ attempts, value }: Task): number =>
+  attempts - Number((value as TaskScript).isInherited === true);
 
 /** Records what the commands so far amount to, apart from the ledger, so that the two can be compared. Indexed by task id. */
 export class Books {

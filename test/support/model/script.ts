@@ -71,6 +71,8 @@ export interface WorldScript {
   readonly atFirst: number;
   readonly concurrency: number;
   readonly batch: 'auto' | number;
+  /** A stream that is alone gets long batches. */
+  readonly ownsWorkers?: boolean;
   /** Set if the workers have a batch solver. */
   readonly window?: { readonly size: number; readonly withinMs: number };
   readonly feeds: readonly FeedScript[];

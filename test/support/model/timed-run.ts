@@ -20,6 +20,8 @@ export interface TimedPlan {
   readonly latency: number;
   /** Whether lease blocks show what runs. */
   readonly sees: boolean;
+  /** Whether batches may be long. */
+  readonly ownsWorkers?: boolean;
   /** Time at which everything is cancelled. */
   readonly cancelAt: number | undefined;
   /** Period in which the main thread is busy and receives nothing. Afterwards its timers fire first, and then it receives the waiting frames. */
@@ -92,6 +94,7 @@ export function runTimed(plan: TimedPlan): TimedRecord {
     grace,
     stopTimeout,
     canSeeRunning: sees,
+    ownsWorkers: plan.ownsWorkers,
     clock,
     send(id, frame) {
       workers.get(id)?.sent(frame);

@@ -40,8 +40,10 @@ const ask = <V>(request: (reply: Reply<V>) => void): Promise<V> =>
   new Promise((resolve, reject) => request((...[fault, value]) => (fault ? reject(fault) : resolve(value))));
 
 /** A stream with promises, which reject with the fault. */
-export function streamOf(broker: Broker, name: string) {
-  const stream = broker.stream(name, `test.${name}`);
+export function streamOf(broker: Broker, name: string, part?: string) {
+  const stream = part
+    ? broker.stream(name, `test.${name}.${part}`, `test.${name}.*`)
+    : broker.stream(name, `test.${name}`);
   return {
     create: (maxBytes = 2 ** 26, replicas = 1) =>
       ask<StreamInfo>((reply) => stream.create({ replicas, maxBytes }, reply)),

@@ -11,10 +11,10 @@ export async function operator(url: string): Promise<JetStreamManager> {
   return jetstreamManager(connection);
 }
 
-/** Names of the streams that a pool has on the server. */
+/** Names of the streams that a pool has on the server, without the two that stay. */
 export async function streamsOf(url: string, pool: string): Promise<string[]> {
   const names = await (await operator(url)).streams.names().next();
-  return names.filter((name) => name.startsWith(`RG_${pool}_`));
+  return names.filter((name) => name.startsWith(`RG_${pool}_`) && !/_(REQUESTS|REPLIES)$/.test(name));
 }
 
 /** Waits until the leader of a run has recorded that another controller waits, and that one reads the records. */

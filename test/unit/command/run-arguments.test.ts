@@ -65,6 +65,10 @@ describe('the arguments of rearguard run', () => {
       'w.js --nats n',
       'with --nats, the hosts have the worker file: start rearguard host --name NAME --worker w.js, and give only --name NAME here',
     ],
+    ['w --queue q', '--queue needs --nats URL'],
+    ['w --until-empty', '--until-empty needs --queue NAME'],
+    ['w tasks --nats a --queue q', '--queue takes no FILE: fill it with rearguard queue add'],
+    ['w --nats a --queue q --dead f', '--dead is for files: a queue keeps its tasks and dead letters itself'],
     ['w --resume', '--resume needs --journal FILE'],
   ])('are refused: %s', (line, message) => {
     expect(() => read(line)).toThrow(new UsageError(message));

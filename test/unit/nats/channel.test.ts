@@ -1,81 +1,88 @@
 import fc from 'fast-check';
 import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import { Channel } from '../../../src/addons/nats/protocol/channel.js';
-import { packetListener } from '../../../src/addons/nats/protocol/packet.js';
-import { MAX_LIMIT_BYTES } from '../../../src/addons/nats/protocol/send-buffer.js';
-import type { Broker } from '../../../src/base/contract/broker.js';
+import { Channel, KEEPALIVE_MS } from '../../../src/addons/nats/protocol/channel.js';
+import { type Packet, readPacket } from '../../../src/addons/nats/protocol/packet.js';
+import type { Broker, BrokerStream } from '../../../src/base/contract/broker.js';
 import { runs } from '../../support/property-runs.js';
 
-/** Two ends of a channel. The network keeps the order of packets, and loses those for which `isLost` holds. */
-function connected({ maxMessageBytes = 1_000, delayMs = 1, isLost = (): boolean => false }) {
-  const clock = new VirtualTimeScheduler();
-  const ends = [0, 1].map((side) => {
-    const end = { got: [] as unknown[], sentBytes: 0 };
-    const broker = {
-      maxMessageBytes,
-      soon: (work) => void clock.schedule(work),
-      // Whoever reads a packet after freeing it gets nonsense.
-      free: (bytes) => void bytes.fill(255),
-      publish(_, published) {
-        const bytes = new Uint8Array(published);
-        expect(bytes.length).toBeLessThanOrEqual(maxMessageBytes);
-        end.sentBytes += bytes.length;
-        if (!isLost()) clock.schedule(() => arrive(1 - side)(bytes), delayMs);
-      },
-    } as Broker;
-    const receive = (message: unknown): void => void end.got.push(message);
-    const channel = new Channel({ broker, clock, session: 's', subject: '', receive, unreadable: receive });
-    channel.open();
-    return Object.assign(end, { channel });
-  });
-  const arrive = (side: number): ((bytes: Uint8Array) => void) =>
-    packetListener(
-      () => undefined,
-      (packet) => ends[side]?.channel.receive(packet),
-    );
-  const [a, b] = ends as [(typeof ends)[0], (typeof ends)[0]];
-  return { clock, a, b };
+const FATES = ['stored', 'not stored', 'stored without a reply', 'stored much later'] as const;
+type Fate = (typeof FATES)[number] | 'confirmed and lost';
+
+/** Two ends of a channel. `fates` says what becomes of the first appends. */
+function connected(fates: readonly Fate[] = [], maxMessageBytes = 1_000) {
+  const clock = new VirtualTimeScheduler(undefined, 100_000);
+  const got: unknown[] = [];
+  const sizes: number[] = [];
+  const append: BrokerStream['append'] = (bytes, _, reply) => {
+    const fate = fates[sizes.push(bytes.length) - 1] ?? 'stored';
+    const arrive = (): void => receiver.receive(readPacket(bytes) as Packet, 1);
+    if (fate.startsWith('stored')) clock.schedule(arrive, fate === 'stored much later' ? 700 : 1);
+    const isConfirmed = fate === 'stored' || fate === 'confirmed and lost';
+    clock.schedule(() => (isConfirmed ? reply(undefined, 1) : reply({ kind: 'unavailable', message: fate })), 2);
+  };
+  const broker = { maxMessageBytes, soon: (work) => void clock.schedule(work) } as Broker;
+  const receive = (message: unknown): void => void got.push(message);
+  const stream = { append } as BrokerStream;
+  const config = { broker, clock, session: 's', stream, receive, unreadable: receive, lost: () => receive('lost') };
+  const [sender, receiver] = [new Channel(config), new Channel(config)];
+  sender.open();
+  return { clock, sender, got, sizes };
 }
 
-it('delivers each message once and in order in both directions, whichever packets are lost', () => {
-  const messages = fc.array(fc.record({ isBack: fc.boolean(), length: fc.nat(3_000), pauseMs: fc.nat(150) }));
+it('delivers each message once and in order, and confirms it only then, whichever appends fail', () => {
+  const messages = fc.array(fc.record({ length: fc.nat(3_000), pauseMs: fc.nat(50) }));
   fc.assert(
-    fc.property(messages, fc.array(fc.boolean(), { size: 'medium' }), fc.nat(250), (all, losses, delayMs) => {
-      let packets = 0;
-      const { clock, a, b } = connected({ delayMs, isLost: () => losses[packets++] ?? false });
-      let at = 0;
+    fc.property(messages, fc.array(fc.constantFrom(...FATES), { size: 'medium' }), (all, fates) => {
+      const { clock, sender, got, sizes } = connected(fates);
       const texts = all.map(({ length }, number) => `${number}`.padEnd(length));
-      for (const [number, { isBack, pauseMs }] of all.entries()) {
+      const confirmed: unknown[] = [];
+      let at = 0;
+      for (const [number, { pauseMs }] of all.entries()) {
         at += pauseMs;
-        clock.schedule(() => (isBack ? b : a).channel.send(texts[number]), at);
+        clock.schedule(() => {
+          sender.send(texts[number]);
+          sender.whenConfirmed(() => confirmed.push(got[number]));
+        }, at);
       }
-      clock.maxFrames = 100_000;
       clock.flush();
-      expect(a.got).toEqual(texts.filter((_, number) => all[number]?.isBack));
-      expect(b.got).toEqual(texts.filter((_, number) => !all[number]?.isBack));
-      expect([a.channel.backlog, b.channel.backlog, clock.actions.length]).toEqual([0, 0, 0]);
+      expect([got, confirmed]).toEqual([texts, texts]);
+      expect(Math.max(...sizes)).toBeLessThanOrEqual(1_000);
+      expect([sender.backlog, clock.actions.length]).toEqual([0, 0]);
     }),
     runs(100),
   );
 });
 
-it('has no more than its limit under way, and sends nothing twice just because the network is slow', () => {
-  const maxMessageBytes = 2 ** 16;
-  const { clock, a, b } = connected({ maxMessageBytes, delayMs: 1_000 });
-  a.channel.send(new Uint8Array(3 * MAX_LIMIT_BYTES));
-  expect(a.sentBytes).toBeLessThan(MAX_LIMIT_BYTES + maxMessageBytes);
+it('puts the messages that come while it waits into one packet', () => {
+  const { clock, sender, got, sizes } = connected();
+  for (const ms of [0, 1, 1.5]) clock.schedule(() => sender.send(ms), ms);
   clock.flush();
-  expect(b.got.length).toBe(1);
-  expect(a.sentBytes).toBeLessThan(3 * MAX_LIMIT_BYTES + maxMessageBytes);
+  expect([got, sizes.length]).toEqual([[0, 1, 1.5], 2]);
+});
+
+it('drops a packet that was stored twice', () => {
+  const { clock, sender, got, sizes } = connected(['stored without a reply']);
+  sender.send(1);
+  clock.flush();
+  expect([got, sizes.length]).toEqual([[1], 2]);
+});
+
+it('notices that the server has lost the last packet', () => {
+  const { clock, sender, got } = connected(['confirmed and lost']);
+  sender.keepAlive();
+  sender.send(1);
+  clock.maxFrames = 2 * KEEPALIVE_MS + 10;
+  clock.flush();
+  expect(got).toEqual(['lost']);
 });
 
 it('goes on after a message that cannot be cloned', () => {
-  const { clock, a, b } = connected({});
-  expect(() => a.channel.send(() => 1)).toThrow(expect.objectContaining({ name: 'DataCloneError' }));
-  a.channel.send(2);
+  const { clock, sender, got } = connected();
+  expect(() => sender.send(() => 1)).toThrow(expect.objectContaining({ name: 'DataCloneError' }));
+  sender.send(2);
   clock.flush();
-  expect(b.got).toEqual([2]);
+  expect(got).toEqual([2]);
 });
 
 it('sends typed arrays as they were at the call, in order, wherever the pieces are cut', () => {
@@ -83,25 +90,17 @@ it('sends typed arrays as they were at the call, in order, wherever the pieces a
   const shown = (views: Uint8Array[]) => views.map(({ buffer }) => Buffer.from(buffer).toString('base64'));
   fc.assert(
     fc.property(sizes, fc.integer({ min: 1_000, max: 100_000 }), (messages, maxMessageBytes) => {
-      const { clock, a, b } = connected({ maxMessageBytes });
+      const { clock, sender, got } = connected([], maxMessageBytes);
       const sent = messages.map((lengths) => {
         const views = lengths.map((length, at) => new Uint8Array(length).map((_, n) => (n + at) % 251));
         const before = shown(views);
-        a.channel.send(views);
+        sender.send(views);
         for (const view of views) view.fill(0);
         return before;
       });
       clock.flush();
-      expect((b.got as Uint8Array[][]).map(shown)).toEqual(sent);
+      expect((got as Uint8Array[][]).map(shown)).toEqual(sent);
     }),
     runs(30),
   );
-});
-
-it('raises its limit within a few round trips on a fast line', () => {
-  const { clock, a, b } = connected({ maxMessageBytes: 2 ** 20 });
-  a.channel.send(new Uint8Array(MAX_LIMIT_BYTES));
-  clock.maxFrames = 20;
-  clock.flush();
-  expect(b.got.length).toBe(1);
 });

@@ -80,6 +80,7 @@ export function fleet(conditions?: InlineNatsOptions) {
     begun: () => attempts.map(({ name }) => name).join(' '),
     host(host: string, size: number, labels: string[] = [], worker: unknown = inlineWorker(solverOn(host))) {
       hosts.push(serveWorkers({ ...where, host, size, labels, worker: worker as never }));
+      return hosts.at(-1) as WorkerHost;
     },
     open(options: Partial<OpenNatsPoolOptions<Job>> = {}) {
       const pool = openNatsPool<Job, unknown>({ ...where, ackWait: 2000, stopTimeout: 500, ...options });

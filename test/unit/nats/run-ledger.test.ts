@@ -19,7 +19,7 @@ it('tells a reader of its checkpoints, from the last snapshot on, which tasks ar
       for (const [step, { which, children, isStored }] of all.entries()) {
         const [name] = open.splice(which % open.length, 1);
         if (name === undefined) break;
-        open.push(...ledger.addChildren(name, `${step}`, numbers.slice(0, children), TASKS));
+        open.push(...ledger.addChildren(name, `${step}`, numbers.slice(0, children)));
         ledger.take(name, 'done', 0);
         if (isStored) stored.push(structuredClone(ledger.checkpoint()));
       }
@@ -36,9 +36,22 @@ it('tells a reader of its checkpoints, from the last snapshot on, which tasks ar
 it('does not write all open child tasks again for each change', () => {
   const ledger = new RunLedger();
   let written = 0;
-  for (const name of ledger.addChildren(0, 'family', Array(2_000).fill('task'), 1)) {
+  for (const name of ledger.addChildren(0, 'family', Array(2_000).fill('task'))) {
     ledger.take(name, 'done', 0);
     written += ledger.checkpoint().notes.length;
   }
   expect(written).toBeLessThan(6 * 2_000);
+});
+
+it('sums the hashes of the tasks that were taken, in any order', () => {
+  const numbers = Array.from({ length: 200 }, (_, number) => number);
+  fc.assert(
+    fc.property(fc.shuffledSubarray(numbers), (taken) => {
+      const ledger = new RunLedger();
+      for (const number of numbers) ledger.noteHash(number, number + 1);
+      for (const number of taken) ledger.take(number, 'done', 0);
+      expect(ledger.takenSum).toBe(taken.reduce((sum, number) => sum + number + 1, 0));
+    }),
+    runs(100),
+  );
 });

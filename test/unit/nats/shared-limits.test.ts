@@ -86,6 +86,62 @@ describe('limits', () => {
     },
   );
 
+  it.each([undefined, 8000])(
+    'by default, a permit of a killed controller is free within 15 s, but not before its task has ended (restart: %s)',
+    async (restartAfter) => {
+      const { host, open, nats } = fleet();
+      const times: number[] = [];
+      const worker = inlineWorker(({ ms }: Job) => {
+        times.push(Date.now());
+        return ms ? new Promise(() => undefined) : ms;
+      });
+      const { status$ } = host('one', 2, [], worker);
+      const options = { shared: { concurrency: 1 }, ackWait: undefined, stopTimeout: undefined };
+      const [a, b] = [open(options), open(options)];
+      a.run({ name: 'deaf to its signal', ms: LONG }).catch(() => undefined);
+      await pass(2990);
+      const call = b.run({ name: 'b' });
+      nats.controller(0).kill();
+      if (restartAfter) await pass(restartAfter).then(() => nats.restart(100));
+      const faultAt = Date.now();
+      while (latest(status$).lostWorkers === 0 && times.length === 1) await pass(50);
+      expect(times).toHaveLength(1);
+      await settled(call);
+      expect(times[1]).toBeLessThan(faultAt + 15_000);
+    },
+  );
+
+  it('a distant controller gets its turn, and keeps its permit, beside a near one that never rests', async () => {
+    let near: string | undefined;
+    const { host, open, attempts } = fleet({
+      delay: ({ role, name }) => {
+        if (role === 'controller') near ??= name;
+        return role === 'host' || name === near ? 2 : 40;
+      },
+    });
+    host('one', 4);
+    const shared = { concurrency: 2 };
+    const busy = open({ shared }).map(new Array(300).fill({ name: 'near', ms: 10 }));
+    await pass(100);
+    await settled(busy, open({ shared }).run({ name: 'far', ms: 4000 }));
+    expect(attempts.find(({ name }) => name === 'far')?.from).toBeLessThan(1500);
+    expect(peak(attempts)).toBe(2);
+  });
+
+  it('more keys than fit into a message count against their rates at a time', async () => {
+    const { host, open, attempts } = fleet({ maxMessageBytes: 4096 });
+    host('one', 8);
+    const pool = open({ shared: { perKey: { rate: { limit: 1, perMs: LONG } } } });
+    await settled(pool.map(jobs('a', 300), { key: ({ name }) => name }));
+    expect(attempts.at(-1)?.from).toBeLessThan(LONG);
+  });
+
+  it('an attempt that outlasts the period of its rate does not count for longer', async () => {
+    const { a, b, attempts } = await pair({ rate: { limit: 1, perMs: 50 } });
+    await settled(...[a, b, a].map((pool) => pool.run({ name: 'a', ms: 1000 })));
+    expect(attempts.map(({ from }) => from)).toEqual([100, 151, 202]);
+  });
+
   it.each(['restart', 'deleteStreams'] as const)('a permit outlives %s', async (how) => {
     const { a, b, nats, attempts } = await pair({ concurrency: 1 });
     const first = a.run({ name: 'a', ms: 30_000 });
@@ -109,7 +165,7 @@ describe('limits', () => {
     expect(nats.storedBytes).toBeLessThan(5000);
   });
 
-  it('the stream stays short, and a newcomer still finds old permits and rates', async () => {
+  it('the bucket stays small, and a newcomer still finds old permits and rates', async () => {
     const { host, open, nats, attempts } = fleet({ storageBytes: 2 ** 20 });
     host('one', 4);
     const shared = { perKey: { rate: { limit: 2, perMs: 60_000 } } };
@@ -118,10 +174,26 @@ describe('limits', () => {
     await settled(a.map(jobs('paced', 2), { key: () => 'paced' }));
     const busy = open({ shared: { concurrency: 1 } });
     await settled(busy.map(new Array(1200).fill({ name: '', ms: 0 })));
-    expect(nats.storedBytes).toBeLessThan(200_000);
+    // Tasks and results are deleted a second after they were read.
+    await pass(1_000);
+    expect(nats.storedBytes).toBeLessThan(2_000);
     const late = open({ shared });
     await settled(held, ...['held', 'paced'].map((key) => late.run({ name: key }, { key })));
     expect(attempts.at(-2)?.from).toBeGreaterThanOrEqual(60_000);
+  });
+
+  it('keys and outcomes of finished work do not stay in the buckets', async () => {
+    const { a, b, nats } = await pair({ perKey: {}, ids: true });
+    const name = (job: Job) => job.name;
+    await settled(...[a, b].map((pool) => pool.map(jobs('a', 20), { key: name, id: name })));
+    await pass(61_500);
+    expect(nats.storedBytes).toBeLessThan(300);
+  });
+
+  it('a high rate holds, although its attempts are counted together', async () => {
+    const { a, b, attempts } = await pair({ rate: { limit: 100, perMs: 10_000 } });
+    await settled(...[a, b].map((pool) => pool.map(new Array(60).fill({ name: '', ms: 10 }))));
+    expect(peak(attempts, 10_000)).toBe(100);
   });
 
   it('windows count their tasks against the rate', async () => {
@@ -169,6 +241,16 @@ describe('ids', () => {
       executions,
     ]);
     expect(await settled(b.run({ name: 'anew' }, { id }))).toEqual(['anew']);
+  });
+
+  it('results that together exceed their bucket are each made once', async () => {
+    const { host, open, attempts } = fleet({ storageBytes: 2 ** 24 + 2 ** 22, delay: 1 });
+    host('one', 24);
+    const [a, b] = [open({ shared: { ids: true } }), open({ shared: { ids: true } })];
+    const all = [...'abcdefghijklmnopqrstuvwx'].map((name) => ({ name, bytes: 250_000 }));
+    await settled(...[a, b].map((pool) => pool.map(all, { id: ({ name }) => name })));
+    expect(attempts).toHaveLength(24);
+    expect(Date.now()).toBeLessThan(2000);
   });
 
   it('both get the error, after the retries of the one that runs', async () => {
@@ -239,42 +321,46 @@ const step = fc.record({
 });
 const seeds = Array.from({ length: scaled(6) }, (_, at) => at + 1);
 
-it.each(seeds)('all limits hold together while messages and a controller are lost: seed %d', async (seed) => {
-  const { host, open, nats, attempts } = fleet({ seed, lose: 0.01 * (seed % 3), delay: seed % 5 });
-  host('one', 3);
-  host('two', 2, ['gpu']);
-  const shared = { concurrency: seed % 4 ? 3 : undefined, perKey: {}, ids: true };
-  const pools = [0, 1, 2].map(() => open({ shared, ackWait: 5000 }));
-  const work: Promise<unknown>[] = [];
-  for (const [at, { pool, id, ms, mishap, timeout, affinity, ...rest }] of fc
-    .sample(step, { seed, numRuns: 60, unbiased: true })
-    .entries()) {
-    const abort = new AbortController();
-    const options = {
-      ...rest,
-      affinity: seed % 2 ? affinity : undefined,
-      id: id?.toString(),
-      timeout: timeout || undefined,
-      signal: abort.signal,
-      on: mishap > 25 ? 'gpu' : undefined,
-    };
-    work.push(
-      Promise.allSettled([pools[pool]?.run({ name: `${rest.key}`, ms }, { ...options, retry: { attempts: 2 } })]),
-    );
-    await pass(ms % 50);
-    if (mishap < 4) abort.abort();
-    if (mishap === 4) nats.restart(ms);
-    if (mishap === 5) nats.controller(1).cutOff(ms);
-    if (at === 40) nats.controller(0).kill();
-  }
-  await settled(...work);
-  expect(peak(attempts)).toBeLessThanOrEqual(shared.concurrency ?? 5);
-  for (const key of '0123') expect(peak(attempts.filter(({ name }) => name === key))).toBeLessThanOrEqual(1);
-  for (const { status$ } of pools.slice(1)) {
-    expect(latest(status$).phase).toBe('running');
-    expectConservation(latest(status$));
-  }
-});
+// With seed 13, a free slot gets another label while a task with an affinity waits for that.
+it.each([...new Set([...seeds, 13])])(
+  'all limits hold together while messages and a controller are lost: seed %d',
+  async (seed) => {
+    const { host, open, nats, attempts } = fleet({ seed, lose: 0.01 * (seed % 3), delay: seed % 5 });
+    host('one', 3);
+    host('two', 2, ['gpu']);
+    const shared = { concurrency: seed % 4 ? 3 : undefined, perKey: {}, ids: true };
+    const pools = [0, 1, 2].map(() => open({ shared, ackWait: 5000 }));
+    const work: Promise<unknown>[] = [];
+    for (const [at, { pool, id, ms, mishap, timeout, affinity, ...rest }] of fc
+      .sample(step, { seed, numRuns: 60, unbiased: true })
+      .entries()) {
+      const abort = new AbortController();
+      const options = {
+        ...rest,
+        affinity: seed % 2 ? affinity : undefined,
+        id: id?.toString(),
+        timeout: timeout || undefined,
+        signal: abort.signal,
+        on: mishap > 25 ? 'gpu' : undefined,
+      };
+      work.push(
+        Promise.allSettled([pools[pool]?.run({ name: `${rest.key}`, ms }, { ...options, retry: { attempts: 2 } })]),
+      );
+      await pass(ms % 50);
+      if (mishap < 4) abort.abort();
+      if (mishap === 4) nats.restart(ms);
+      if (mishap === 5) nats.controller(1).cutOff(ms);
+      if (at === 40) nats.controller(0).kill();
+    }
+    await settled(...work);
+    expect(peak(attempts)).toBeLessThanOrEqual(shared.concurrency ?? 5);
+    for (const key of '0123') expect(peak(attempts.filter(({ name }) => name === key))).toBeLessThanOrEqual(1);
+    for (const { status$ } of pools.slice(1)) {
+      expect(latest(status$).phase).toBe('running');
+      expectConservation(latest(status$));
+    }
+  },
+);
 
 it.each(seeds)('ordered streams of generators end, whatever their labels and keys: seed %d', async (seed) => {
   const { host, open } = fleet({ delay: seed % 3 });

@@ -23,6 +23,7 @@ const FLAGS = {
   nats: flag(asText),
   host: flag(asText, 'NAME', 'name of this host (default: machine and process id)'),
   labels: flag(asText, 'LABEL,…', 'also take the tasks that ask for one of these labels'),
+  'worker-version': flag(asText, 'V', 'version of the worker (default: a hash of its files)'),
   run: flag(asText, 'RUN', 'serve only this run of natsPool, and leave when it ends'),
   size: WORKER_FLAGS.size,
   concurrency: WORKER_FLAGS.concurrency,
@@ -40,8 +41,7 @@ export const HOST_HELP: string = `rearguard host --name NAME --worker FILE  solv
 ${helpOf(FLAGS, 22)}
 To log in, here and in rearguard run --nats:
 ${helpOf(CONNECTION_FLAGS, 22)}
-The host serves run after run. After SIGTERM or SIGINT it finishes its running
-tasks and leaves. A second signal aborts them, and they go to other hosts.
+After SIGTERM or SIGINT it finishes its tasks. A second signal gives them back.
 Exit code: 0 left in order, 1 failed, 2 wrong usage.`;
 
 /** What is set where the tasks come from. */
@@ -73,6 +73,7 @@ export function readArguments(
     connection: connection(given.connection ?? given.nats ?? DEFAULT_SERVER, given),
     run: given.run,
     host: given.host,
+    version: given['worker-version'],
     labels: given.labels ? given.labels.split(',').map((label) => label.trim()) : undefined,
     size: given.size,
     concurrency: given.concurrency,

@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { originalError } from '../../../base/errors/original-error.js';
-import { type JournalContent, readJournal } from '../../journal/read-journal.js';
+import { type JournalContent, readFailed, readJournal } from '../../journal/read-journal.js';
 import { withPlace } from '../../monitor/report/error-place.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
@@ -109,8 +109,7 @@ async function summary(file: string): Promise<string[]> {
   }
   if (failed === 0) return lines;
   lines.push('', 'failed:');
-  for await (const { status, task, history, attempts } of readJournal(file)) {
-    if (status !== 'failed') continue;
+  for await (const { task, history, attempts } of readFailed(file)) {
     const error = history.at(-1)?.error;
     const tried = count(attempts, { one: 'attempt', many: 'attempts' });
     lines.push(`  ${taskLine(task)}: ${withPlace(`${describeThrown(originalError(error))} (${tried})`, error)}`);

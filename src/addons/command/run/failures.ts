@@ -18,13 +18,15 @@ const MOST_TEXT = 100;
 
 const short = (text: string): string => (text.length > MOST_TEXT ? `${text.slice(0, MOST_TEXT)}…` : text);
 
-const letter = (task: string, error: Error, attempts: number): string =>
-  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}}`;
+const letter = (task: string, error: Error, attempts: number, host?: string): string =>
+  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}${host ? `,"host":${JSON.stringify(host)}` : ''}}`;
 
 /** Tells of each task that has failed and of each broken line: on stderr, in the dead letter file, among the outcomes. */
 export class Failures {
   count = 0;
   private readonly screen: RunScreen;
+  /** How to see all failures. */
+  private readonly allAre: string;
   private readonly withOutcomes: boolean;
   private readonly file: DeadFile | undefined;
   private readonly journal: RunArguments['journal'];
@@ -36,6 +38,9 @@ export class Failures {
     const { outcomes, dead, journal } = given;
     this.screen = screen;
     this.separator = given.separator;
+    this.allAre = given.queue
+      ? `rearguard queue dead ${given.queue.name} prints them all`
+      : '--dead FILE keeps them all';
     this.withOutcomes = outcomes;
     this.journal = journal;
     if (dead === undefined) return;
@@ -56,9 +61,12 @@ export class Failures {
     task,
     error,
     attempts,
-  }: Pick<DeadLetter<unknown>, 'task' | 'attempts'> & { error: Error }): Promise<void> | undefined {
+    history,
+  }: Pick<DeadLetter<unknown>, 'task' | 'attempts'> & Partial<DeadLetter<unknown>> & { error: Error }):
+    | Promise<void>
+    | undefined {
     const text = taskLine(task);
-    return this.add(text, error, letter(text, error, attempts), task);
+    return this.add(text, error, letter(text, error, attempts, history?.at(-1)?.host), task);
   }
 
   /** The task was solved, but its result cannot be written. The promise resolves once that is told. */
@@ -85,7 +93,7 @@ export class Failures {
     this.file?.close();
     const unnamed = this.count - MOST_NAMED;
     if (unnamed > 0 && this.separator === undefined) {
-      const hint = this.file === undefined ? '; --dead FILE keeps them all' : '';
+      const hint = this.file === undefined ? `; ${this.allAre}` : '';
       this.screen.messages.line(`rearguard run: ${unnamed.toLocaleString('en-US')} more failed${hint}`);
     }
   }

@@ -23,9 +23,9 @@ const FLAGS = {
   shell: toggle('PROGRAM ARG… is a script for sh; {} is quoted for you'),
   halt: flag(haltOf, '[now]', 'start no command after a failure; now: also end the others'),
   lines: toggle('tasks and text results are plain lines instead of JSON'),
-  outcomes: toggle('print each task with its result or error, not only results'),
+  outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
-  dead: flag(asText, 'FILE', 'write the tasks that failed to FILE'),
+  dead: flag(asText),
   solver: flag(asText, 'NAME', 'a named solver (--spread arguments; --window N[,TIME])'),
   window: flag(windowOf),
   size: { ...WORKER_FLAGS.size, help: undefined },
@@ -60,12 +60,16 @@ const FLAGS = {
   nats: flag(asText),
   name: flag(asText),
   on: flag(asText),
+  queue: flag(asText),
+  'until-empty': toggle(),
+  'worker-version': flag(asText),
   help: toggle(),
 };
 
 export const RUN_HELP: string = `rearguard run [FILE…] -- PROGRAM ARG…  runs it for each line, which is {}
 rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
-rearguard run --nats URL --name NAME [--on LABEL] [FILE…]  the same, on hosts
+rearguard run --nats URL --name NAME [--on LABEL] [--worker-version V]  on hosts
+rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
 ${helpOf(FLAGS)}
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
 
@@ -75,7 +79,13 @@ export interface Hosts {
   readonly name: string;
   /** The label that a host must have. */
   readonly on: string | undefined;
+  readonly version: string | undefined;
   readonly login: ConnectionFlags;
+}
+
+/** A queue on a NATS server, and how to reach it. */
+export interface QueueAddress extends Pick<Hosts, 'servers' | 'name' | 'login'> {
+  readonly untilEmpty: boolean;
 }
 
 /** What `rearguard run` has to do. */
@@ -84,6 +94,8 @@ export interface RunArguments {
   readonly worker: URL | Hosts | Program;
   /** For a command: the byte that ends a line. Nothing else in the line has a meaning. */
   readonly separator: number | undefined;
+  /** Where the tasks come from, if not from files. */
+  readonly queue?: QueueAddress | undefined;
   /** Files with tasks; `-` is standard input. */
   readonly files: readonly string[];
   /** Whether tasks are lines of text instead of JSON, and results that are text are printed as they are. */
@@ -113,17 +125,20 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
   const { own, words } = splitAtCommand(args);
   const { given, others } = parseCommandLine(own, { ...FLAGS, ...CONNECTION_FLAGS }, true);
   if (given.help) return undefined;
+  const queue = takeQueue(given);
   const program = programOf(words, given, others[0]);
   const worker =
     program ?? (given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]));
   const files = others.slice(worker instanceof URL ? 1 : 0);
+  if (queue && files.length > 0) throw new UsageError(`--queue takes no FILE: fill it with rearguard queue add`);
   if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
     throw new UsageError('--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines');
   }
   return {
     worker,
     separator: program && (given.null ? 0 : 0x0a),
-    files: files.length > 0 ? files : ['-'],
+    queue,
+    files: files.length > 0 || queue ? files : ['-'],
     lines: given.lines ?? program !== undefined,
     outcomes: given.outcomes ?? false,
     key: given.key,
@@ -140,8 +155,23 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
   };
 }
 
+/** Removes the flags of a queue. The rest is a run on this machine. */
+function takeQueue(given: Given<typeof FLAGS> & ConnectionFlags): QueueAddress | undefined {
+  const { queue: name, nats: servers, 'until-empty': untilEmpty = false } = given;
+  if (name === undefined && untilEmpty) throw new UsageError('--until-empty needs --queue NAME');
+  if (name === undefined) return undefined;
+  if (servers === undefined) throw new UsageError('--queue needs --nats URL');
+  const misplaced = ['name', 'on', 'worker-version'].find((option) => option in given);
+  if (misplaced) throw new UsageError(`--${misplaced} is for hosts: with --queue, this process solves the tasks`);
+  const needless = ['journal', 'dead', 'null'].find((option) => option in given);
+  if (needless) throw new UsageError(`--${needless} is for files: a queue keeps its tasks and dead letters itself`);
+  const login = Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((key) => [key, Reflect.get(given, key)]));
+  for (const option of ['nats', ...Object.keys(CONNECTION_FLAGS)]) Reflect.deleteProperty(given, option);
+  return { servers, name, login, untilEmpty };
+}
+
 function workerOf(given: Given<typeof FLAGS>, file: string | undefined): URL {
-  const useless = ['name', 'on', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
+  const useless = ['name', 'on', 'worker-version', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
   if (useless) throw new UsageError(`--${useless} needs --nats URL`);
   if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
   return fileUrl(file);
@@ -161,7 +191,7 @@ function hostsOf(given: Given<typeof FLAGS> & ConnectionFlags, servers: string, 
       `with --nats, each host sets --${misplaced === 'jobs' ? 'size' : misplaced}: give it to rearguard host`,
     );
   if (name === undefined) throw new UsageError('--nats needs --name NAME: the name that rearguard host was given');
-  return { servers, name, on: given.on, login: given };
+  return { servers, name, on: given.on, version: given['worker-version'], login: given };
 }
 
 function journalOf(given: Given<typeof FLAGS>, program: Program | undefined): RunArguments['journal'] {

@@ -2,7 +2,7 @@ import process from 'node:process';
 import { filter, firstValueFrom, lastValueFrom, take } from 'rxjs';
 import type { SolveOptions, WorkerPoolOptions } from '../../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
-import { PoolClosedError } from '../../../base/errors/error-classes.js';
+import { OptionError, PoolClosedError } from '../../../base/errors/error-classes.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
 import { drainOnSignals, type WorkerPool, workerPool } from '../../../pool/extension.js';
 import { journalOn } from '../../journal/file-journal.js';
@@ -46,12 +46,15 @@ export async function runTasks(given: RunArguments): Promise<void> {
   process.stderr.on('error', () => undefined);
   const earlier = await tellEarlier(given, screen);
 
-  const textOf = (task: unknown, result: unknown): string | Uint8Array => {
-    if (outcomes) return jsonLine({ task, result });
+  const textOf = (task: unknown, result: unknown, host: string | undefined): string | Uint8Array => {
+    if (outcomes) return jsonLine({ task, result, ...(host && { host }) });
     return given.lines ? plainLine(result) : jsonLine(result);
   };
   const room = (): Promise<void> | undefined => screen.results.room() ?? screen.messages.room();
-  const pool$ = await poolOf(worker, screen, {
+  // A journal and a queue take a task as done when its result is, so they wait until it is printed.
+  const awaitsPrint = (given.journal ?? given.queue) !== undefined;
+  const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
+  const all: Parameters<typeof poolOf>[1] = {
     ...options,
     ...commands?.options,
     ...fieldOptions(given),
@@ -60,7 +63,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
       new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
     // With --output, what earlier runs have done is delivered again.
     total:
-      screen.showsProgress || given.board
+      (screen.showsProgress || given.board) && !queue
         ? leftOf(countLines(files, given.separator), given.output === undefined ? earlier : undefined)
         : undefined,
     // What workers print must not come between the results.
@@ -71,25 +74,25 @@ export async function runTasks(given: RunArguments): Promise<void> {
       commands?.printFailed(letter.error, screen);
       return given.journal ? failures.task(letter) : void failures.task(letter);
     },
-    // For a journal, a result counts as processed once the operating system has it: only then is it not printed again.
-    processResult(result, task) {
+    processResult(result, task, host) {
       if (commands) {
         const written = commands.print(result, task, screen);
-        return given.journal ? written : room();
+        return awaitsPrint ? written : room();
       }
       let text: string | Uint8Array;
       try {
-        text = textOf(task, result);
+        text = textOf(task, result, host);
       } catch (error) {
         return failures.unwritable(task, error as Error);
       }
       const written = screen.results.line(text);
       // To wait for each result costs a fifth of the speed of tiny tasks.
-      return given.journal ? written : room();
+      return awaitsPrint ? written : room();
     },
     // Many results are written together.
-    processConcurrency: given.journal ? MOST_PROCESSING : 1,
-  });
+    processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
+  };
+  const pool$ = await poolOf(worker, queue?.consume(all) ?? all);
   if (commands) commands.onHalt = () => pool$.drain({ waiting: 'cancel' });
   drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   pool$.logs$.subscribe(({ host, text }) => screen.messages.line(host === undefined ? text : `${host}: ${text}`));
@@ -114,6 +117,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
   } finally {
     await commands?.close();
+    await queue?.close();
     screen.end();
     failures.close();
     file?.close();
@@ -122,14 +126,13 @@ export async function runTasks(given: RunArguments): Promise<void> {
 
 async function poolOf(
   worker: RunArguments['worker'],
-  screen: RunScreen,
   options: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>,
 ): Promise<WorkerPool<unknown>> {
   if (worker instanceof URL) return workerPool({ ...options, worker });
   // The options have the solver.
   if ('words' in worker) return workerPool(options as WorkerPoolOptions<unknown, unknown, void>);
   // Only this needs the client of NATS.
-  return (await import('./run-on-hosts.js')).poolOnHosts(worker, options, screen);
+  return (await import('./run-on-hosts.js')).poolOnHosts(worker, options);
 }
 
 /** The board ends with the process. */
@@ -197,6 +200,10 @@ function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failu
       n.toLocaleString('en-US'),
     );
     screen.messages.line(`rearguard run: ${done} done, ${failed} failed, ${cancelled} read but not done`);
+  } else if (error instanceof OptionError && error.option === 'serializer') {
+    throw new UsageError(
+      'the worker names a serializer, and this command has none: leave it out of the worker file, or call workerPool({ serializer }) in a program',
+    );
   } else throw error;
   // Results that nobody reads, or a worker that does not stop, must not hold the process.
   if (!(error instanceof PoolClosedError)) setTimeout(() => process.exit(), FAREWELL_MS).unref();

@@ -128,7 +128,8 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
   }
 }
 
-function parseTask(line: string, { key, priority, id }: TaskFormat): unknown {
+/** @throws if the line is no JSON, or lacks a field */
+export function parseTask(line: string, { key, priority, id }: TaskFormat): unknown {
   const task: unknown = parseJson(line);
   for (const field of [key, id]) {
     if (field !== undefined && fieldOf(task, field) === undefined) throw new Error(`the task has no field ${field}`);

@@ -6,8 +6,8 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { checkServerVersion, LEAST_VERSION } from '../../nats/broker/server-version.js';
+import { howToGetServer } from './server-advice.js';
 
-const RELEASES = 'https://github.com/nats-io/nats-server/releases';
 const VERSION_MS = 10_000;
 
 /** A nats-server that is recent enough. */
@@ -19,7 +19,7 @@ export interface ServerProgram {
 /**
  * Returns `NATS_SERVER_BIN` if it is set, otherwise the first nats-server on the PATH or in a cache that is recent enough.
  *
- * @throws RearguardError: there is none. The message is one line, and says how to get one.
+ * @throws RearguardError: there is none. The message says how to get one.
  */
 export function findServer(env: NodeJS.ProcessEnv): ServerProgram {
   const { NATS_SERVER_BIN: named } = env;
@@ -31,9 +31,8 @@ export function findServer(env: NodeJS.ProcessEnv): ServerProgram {
     refused.push(`${named ? 'NATS_SERVER_BIN=' : ''}${file} ${version ? `is ${version}` : 'does not run'}`);
   }
   const seen = refused.length > 0 ? ` (${refused.join(', ')})` : '';
-  throw new RearguardError(
-    `found no nats-server ${LEAST_VERSION} or later${seen}: install it with your package manager, or put the program from ${RELEASES} into ${cache}`,
-  );
+  const advice = named ? 'name another one, or unset NATS_SERVER_BIN' : howToGetServer(cache);
+  throw new RearguardError(`found no nats-server ${LEAST_VERSION} or later${seen}: ${advice}`);
 }
 
 function installed(path: string, cache: string): string[] {

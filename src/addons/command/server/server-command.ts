@@ -6,10 +6,12 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { RearguardError } from '../../../base/errors/error-classes.js';
-import { asText, type ListenAddress, listenAddress } from '../command-line.js';
+import { asText, type ListenAddress, listenAddress, UsageError } from '../command-line.js';
 import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { printFailure } from '../print-failure.js';
 import { findServer, type ServerProgram } from './find-server.js';
+
+const LOOPBACK = /^(127(\.\d+){3}|localhost|::1)$/;
 
 const FLAGS = {
   listen: flag(listenAddress, '[ADDRESS]:PORT', 'port 0 is any free one (default 127.0.0.1:4222)'),
@@ -20,7 +22,7 @@ const FLAGS = {
 const HELP = `rearguard server  starts a nats-server with JetStream, for a first try
 ${helpOf(FLAGS, 27)}
 It takes NATS_SERVER_BIN, or nats-server from the PATH or ~/.cache/rearguard.
-The server asks for no password: whoever reaches it can give tasks to hosts.
+The server asks for no password, so it listens on this machine only.
 Exit code: 0 stopped by a signal, 1 no server or it failed, 2 wrong usage.`;
 
 /** `rearguard server`: runs a nats-server until a signal comes, and sets the exit code of the process. */
@@ -30,6 +32,11 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
     const { given } = parseCommandLine(args, FLAGS, false);
     if (given.help) return void process.stdout.write(`${HELP}\n`);
     const at = given.listen ?? { address: '127.0.0.1', port: 4222 };
+    if (!LOOPBACK.test(at.address)) {
+      throw new UsageError(
+        `--listen must be 127.0.0.1, localhost or [::1], because this server asks for no password: got ${at.address}. For other machines, run nats-server with the users of "A server" in the guide "Many machines"`,
+      );
+    }
     const program = findServer(process.env);
     const folder = given.dir ? resolve(given.dir) : mkdtempSync(join(tmpdir(), 'rearguard-server-'));
     if (!given.dir) temporary = folder;

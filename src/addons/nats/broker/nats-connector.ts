@@ -2,7 +2,7 @@ import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node'
 import { nuid } from '#nats-client';
 import type { BrokerClient, Connector } from '../../../base/contract/broker.js';
 import { wallClock } from '../../../platform/clocks.js';
-import { dial } from './dial.js';
+import { dial, warnOfOutages } from './dial.js';
 import { NatsBroker } from './nats-broker.js';
 
 type Given = string | ConnectionOptions | NatsConnection;
@@ -37,7 +37,8 @@ async function stayConnected(given: Given, client: BrokerClient, leaving: AbortC
     nc = await (isConnection(given)
       ? given
       : dial(given, `rearguard ${client.role} ${client.pool} ${client.name}`, signal));
-    if (!signal.aborted) await new NatsBroker(nc, client, fail).serve(signal);
+    if (nc === given && !signal.aborted) signal.addEventListener('abort', warnOfOutages(nc));
+    if (!signal.aborted) await new NatsBroker(nc, client, fail, nc !== given).serve(signal);
   } catch (error) {
     fail(error);
   } finally {
@@ -45,5 +46,5 @@ async function stayConnected(given: Given, client: BrokerClient, leaving: AbortC
   }
 }
 
-const isConnection = (given: Given): given is NatsConnection =>
+export const isConnection = (given: Given): given is NatsConnection =>
   typeof given === 'object' && 'publish' in given && typeof given.publish === 'function';

@@ -1,24 +1,30 @@
-import { headers } from '#nats-client';
-import type { BrokerStream, Reply, StreamFault, StreamInfo } from '../../../base/contract/broker.js';
+import type { StreamInfo as InfoAnswer, JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
+import type { BrokerStream, Reply, StreamFault, StreamInfo, StreamLimits } from '../../../base/contract/broker.js';
 import type { JetStreamRequests } from './jetstream-requests.js';
 
-interface InfoAnswer {
-  readonly created: string;
-  readonly cluster?: { readonly name?: string; readonly leader?: string };
-  readonly config: { readonly max_bytes: number };
-  readonly state: {
-    readonly first_seq: number;
-    readonly last_seq: number;
-    readonly last_ts: string;
-    readonly consumer_count: number;
-  };
+const NANOS_PER_MS = 1e6;
+/** What a stream that wants no limit asks for, one after the other, in an account that demands one. */
+const DEMANDED_BYTES = [2 ** 28, 2 ** 25, 2 ** 22];
+
+/** The JetStream client of one broker. */
+export interface JetStream {
+  readonly requests: JetStreamRequests;
+  readonly manager: JetStreamManager;
+  readonly client: JetStreamClient;
+}
+
+/** As `Broker.stream` takes them. */
+export interface StreamNames {
+  readonly name: string;
+  readonly subject: string;
+  readonly subjects: string | undefined;
 }
 
 const infoOf = ({ created, config, state }: InfoAnswer): StreamInfo => ({
   created,
   first: state.first_seq,
   last: state.last_seq,
-  maxBytes: config.max_bytes,
+  maxBytes: config.max_bytes < 0 ? Number.POSITIVE_INFINITY : config.max_bytes,
   readers: state.consumer_count,
 });
 
@@ -35,38 +41,38 @@ const BEING_DELETED: StreamFault = { kind: 'unavailable', message: 'an earlier s
 /** Without a quorum, a server answers for a stream that can store nothing. */
 const NO_LEADER: StreamFault = { kind: 'unavailable', message: 'it has no leader: too few servers are up' };
 
-const mapped =
-  <A, V>(reply: Reply<V>, map: (answer: A) => V): Reply<A> =>
-  (...[fault, answer]) =>
-    fault ? reply(fault) : reply(undefined, map(answer));
-
 const nothing = (): undefined => undefined;
 
 /** A stream of JetStream, in files. When it is full it refuses new messages. */
-export function natsStream(requests: JetStreamRequests, name: string, subject: string): Omit<BrokerStream, 'follow'> {
+export function natsStream(
+  { requests, manager: { streams }, client }: JetStream,
+  { name, subject, subjects }: StreamNames,
+): Omit<BrokerStream, 'follow'> {
   const info: BrokerStream['info'] = (reply) =>
-    requests.call<InfoAnswer>(`STREAM.INFO.${name}`, undefined, (...[fault, answer]) => {
+    requests.ask(streams.info(name), (...[fault, answer]) => {
       if (fault) reply(fault);
       else if (answer.cluster?.name && !answer.cluster.leader) reply(NO_LEADER);
       else reply(undefined, infoOf(answer));
     });
 
-  const remove: BrokerStream['delete'] = (reply) =>
-    requests.call(`STREAM.DELETE.${name}`, undefined, mapped(reply, nothing));
+  const remove = (reply: Reply<undefined>): void => requests.ask(streams.delete(name).then(nothing), reply);
 
-  const add: BrokerStream['create'] = ({ replicas, maxBytes }, reply) => {
-    const config = {
+  const add = (limits: StreamLimits, reply: Reply<StreamInfo>, [maxBytes, ...smaller]: number[]): void => {
+    const added = streams.add({
       name,
-      subjects: [subject],
+      subjects: [subjects ?? subject],
       storage: 'file',
       retention: 'limits',
       discard: 'new',
-      max_bytes: maxBytes,
-      num_replicas: replicas,
-    };
-    requests.call<InfoAnswer>(`STREAM.CREATE.${name}`, config, (...[fault, answer]) => {
+      max_bytes: maxBytes as number,
+      max_age: (limits.maxAgeMs ?? 0) * NANOS_PER_MS,
+      num_replicas: limits.replicas,
+    });
+    requests.ask(added, (...[fault, answer]) => {
       if (!fault) return hasOldMessages(answer) ? remove(() => reply(BEING_DELETED)) : reply(undefined, infoOf(answer));
       if (fault.kind === 'unavailable') return reply(fault);
+      const isTooLarge = maxBytes === -1 ? /max bytes/i.test(fault.message) : fault.kind === 'full';
+      if (isTooLarge && smaller.length > 0) return add(limits, reply, smaller);
       // Somebody else may have been faster, and has taken the name or the room.
       const failure = fault.kind === 'conflict' ? { ...fault, kind: 'unavailable' as const } : fault;
       info((...[again, found]) => (again ? reply(failure) : reply(undefined, found)));
@@ -77,22 +83,18 @@ export function natsStream(requests: JetStreamRequests, name: string, subject: s
     name,
     info,
     // Look first: the server would ask for the room of a stream that exists a second time.
-    create: (limits, reply) =>
-      info((...answer) => (answer[0]?.kind === 'missing' ? add(limits, reply) : reply(...answer))),
-    append(bytes, after, reply) {
-      const expected = after === undefined ? undefined : headers();
-      expected?.set('Nats-Expected-Last-Sequence', String(after));
-      requests.send(
-        subject,
-        bytes,
-        expected,
-        mapped(reply, ({ seq }: { seq: number }) => seq),
-      );
+    create(limits, reply) {
+      const sizes = Number.isFinite(limits.maxBytes) ? [limits.maxBytes] : [-1, ...DEMANDED_BYTES];
+      info((...answer) => (answer[0]?.kind === 'missing' ? add(limits, reply, sizes) : reply(...answer)));
     },
-    purge(before, reply) {
+    append(bytes, after, reply) {
+      const stored = client.publish(subject, bytes, after === undefined ? {} : { expect: { lastSequence: after } });
+      requests.ask(stored, (...[fault, ack]) => (fault ? reply(fault) : reply(undefined, ack.seq)));
+    },
+    purge(seq, reply) {
       // To the server, 0 means everything, and to some versions 1 does too.
-      if (before <= 1) info(mapped(reply, nothing));
-      else requests.call(`STREAM.PURGE.${name}`, { seq: before }, mapped(reply, nothing));
+      const purged = seq <= 1 ? streams.info(name) : streams.purge(name, subjects ? { seq, filter: subject } : { seq });
+      requests.ask(purged.then(nothing), reply);
     },
     delete: remove,
   };

@@ -1,12 +1,6 @@
+import type { ApiError, JetStreamApiError } from '@nats-io/jetstream';
 import type { StreamFault } from '../../../base/contract/broker.js';
-
-/** An error as JetStream reports it. */
-export interface ApiError {
-  /** As in HTTP. */
-  readonly code: number;
-  readonly err_code: number;
-  readonly description: string;
-}
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
 
 export const NO_ANSWER: StreamFault = { kind: 'unavailable', message: 'the server does not answer' };
 export const NO_RESPONDERS: StreamFault = {
@@ -44,4 +38,12 @@ export function faultOf(
   if (NO_FILES.test(message)) return { kind: 'damaged', message };
   if (NOT_ENABLED.includes(reason) && !hasSucceeded) return { kind: 'refused', message };
   return { kind: KINDS[reason] ?? (code === 429 || code >= 500 ? 'unavailable' : 'refused'), message };
+}
+
+/** The client passes on the faults of its requests, and wraps some errors of the server twice. */
+export function faultOfThrown(thrown: unknown, hasSucceeded: boolean): StreamFault {
+  const error = thrown as Partial<StreamFault & JetStreamApiError>;
+  if (error.kind) return thrown as StreamFault;
+  const reported = ((error.cause ?? error) as Partial<JetStreamApiError>).apiError?.();
+  return reported ? faultOf(reported, hasSucceeded) : { kind: 'refused', message: describeThrown(thrown) };
 }

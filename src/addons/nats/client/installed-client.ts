@@ -1,8 +1,8 @@
 import type * as Transport from '@nats-io/transport-node';
-import { requirePackage } from '../../../platform/node/require-packages.js';
+import { requireClient } from './require-client.js';
 
 // Node loads this module for `#nats-client`. Bundlers load the package itself.
-const transport = requirePackage('rearguard/nats', '@nats-io/transport-node') as typeof Transport;
+const transport = requireClient('@nats-io/transport-node') as typeof Transport;
 
 export const connect: typeof Transport.connect = transport.connect;
 export const createInbox: typeof Transport.createInbox = transport.createInbox;

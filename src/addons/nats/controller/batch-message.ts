@@ -36,6 +36,7 @@ export function batchMessage(
     ...(avoids && { avoids }),
     hasKeys: first.key !== NO_KEY,
     names: entries?.names,
+    input: entries?.input,
     isOnce: entries !== undefined && maxAttempts === 1,
     // In an ordered stream it may wait for a task that needs this very worker.
     keepsWorker: (hasOnlyAttempt || rerun === 'fail') && !order,

@@ -1,7 +1,9 @@
 import type { SchedulerLike } from 'rxjs';
-import type { Broker } from '../../../base/contract/broker.js';
+import type { Broker, BrokerStream, StreamFault } from '../../../base/contract/broker.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { ConnectionError } from '../nats-errors.js';
 import { Channel } from '../protocol/channel.js';
+import { Mailbox } from '../protocol/mailbox.js';
 import type {
   ControllerNotice,
   HostFailure,
@@ -14,14 +16,25 @@ import type {
 } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
 import { serverCheck, silenceAfterOutage } from '../protocol/server-outages.js';
-import { allControllers, allHosts, oneController, oneHost, parseSessionId } from '../protocol/subjects.js';
+import {
+  allControllers,
+  allHosts,
+  oneController,
+  oneHost,
+  parseSessionId,
+  repliesTo,
+  requestsTo,
+} from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { versionWarning } from '../protocol/version-warning.js';
+import { keepStream } from './keep-stream.js';
 import { RemoteHost } from './remote-host.js';
 
 /** So many ended sessions are remembered, so that a late packet does not begin one again. */
 const REMEMBERED = 10_000;
 const DELIVERY_POLL_MS = 10;
+/** An election of the servers takes less. */
+const STALLED_MS = 15_000;
 
 export interface RegistryConfig {
   readonly broker: Broker;
@@ -29,12 +42,15 @@ export interface RegistryConfig {
   readonly pool: string;
   readonly terms: Terms;
   readonly hostTimeout: number;
-  /** False while the silence of a host proves nothing. */
+  /** False while no host may be taken for dead. */
   canJudge(): boolean;
   receive(host: RemoteHost, message: UpMessage, bytes: number, position: number): void;
   printed(message: LogMessage): void;
   changed(host: RemoteHost): void;
   failed(host: RemoteHost, failure: HostFailure): void;
+  /** A stream of the pool cannot be used. */
+  broken(error: ConnectionError): void;
+  warn(message: string): void;
   /** The host may be dead, or has turned out to be alive. */
   doubted(host: RemoteHost): void;
   trusted(host: RemoteHost): void;
@@ -50,6 +66,10 @@ export class HostRegistry {
   private readonly expired = new Set<string>();
   private readonly config: RegistryConfig;
   private readonly timers: Timers;
+  private mailbox: Mailbox | undefined;
+  /** The streams of the pool that are not known to exist, with the reason. */
+  private readonly missing = new Map<string, StreamFault | undefined>();
+  private stalledMs = 0;
   private arrivals = 0;
   private farewell: { readonly parting: Parting; done: (() => void) | undefined } | undefined;
 
@@ -57,29 +77,32 @@ export class HostRegistry {
     const { broker, clock, pool, terms } = config;
     this.config = config;
     this.timers = new Timers(clock);
-    const listener = packetListener<HostNotice>(
-      (notice) => this.noticed(notice),
-      (packet) => this.receive(packet, 0),
-      versionWarning(pool),
-    );
+    const listener = packetListener<HostNotice>((notice) => this.noticed(notice), versionWarning(pool));
     broker.subscribe(allControllers(pool), listener);
     broker.subscribe(oneController(pool, terms.controller), listener);
     const hasServer = serverCheck(broker);
     this.timers.every(terms.heartbeatMs, () => this.tick(hasServer()));
-    this.announce();
+    this.keep(requestsTo(broker, pool, terms.controller), () => undefined);
+    if (terms.run) return;
+    const stream = repliesTo(broker, pool, terms.controller);
+    this.keep(stream, () => {
+      this.mailbox ??= new Mailbox({ stream, clock, receive: (...packet) => this.receive(...packet) });
+    });
   }
 
-  /** Takes a packet of a host, with its position if it came through a stream. */
+  /** Takes a packet of a host, with its position in the stream. */
   receive(packet: Packet, position: number): void {
-    this.heardFrom(packet.session, position > 0)?.channel.receive(packet, position);
+    const host = this.heardFrom(packet.session, true);
+    if (!this.farewell) host?.channel.receive(packet, position);
   }
 
   reconnected(): void {
-    for (const host of this.hosts.values()) host.silentMs = silenceAfterOutage(this.config.terms.ackWait);
+    for (const host of this.hosts.values())
+      host.silentMs = silenceAfterOutage(this.config.terms.ackWait, host.silentMs);
     this.announce();
   }
 
-  /** Calls `done` when the hosts have all that was sent to them, or once `isUrgent`, or after `ms`. */
+  /** Calls `done` when all that was sent to the hosts is stored, or once `isUrgent`, or after `ms`. */
   whenDelivered(ms: number, isUrgent: () => boolean, done: () => void): void {
     const isDelivered = [...this.hosts.values()].every(({ channel, isOverdue }) => isOverdue || channel.backlog === 0);
     if (isDelivered || ms <= 0 || isUrgent()) return done();
@@ -89,11 +112,14 @@ export class HostRegistry {
   /** Says goodbye, and calls `done` when each host has answered or fallen silent. */
   part(parting: Parting, done: () => void): void {
     this.farewell = { parting, done };
-    // Sends the aborts that wait in the channels: they carry the reason. If they get lost, the host gives its own.
-    if (parting.how === 'over') for (const { channel } of this.hosts.values()) channel.whenConfirmed(() => undefined);
+    for (const { channel } of parting.how === 'over' ? this.hosts.values() : []) {
+      channel.send({ type: 'over' });
+      // Sends at once, with the aborts that wait: they carry the reason. If they get lost, the host gives its own.
+      channel.whenConfirmed(() => undefined);
+    }
     this.announce();
     for (const host of [...this.hosts.values()]) {
-      host.channel.close();
+      if (parting.how !== 'over') host.channel.close();
       host.phase = 'stopping';
       host.report();
       if (host.isOverdue) this.end(host, 'went away');
@@ -117,11 +143,45 @@ export class HostRegistry {
     this.finishIfAlone();
   }
 
+  private keep(stream: BrokerStream, exists: () => void): void {
+    this.missing.set(stream.name, undefined);
+    keepStream(stream, this.timers, this.config.warn, (fault) => {
+      if (this.farewell) return;
+      if (fault) this.refused(stream, fault);
+      if (!this.missing.has(stream.name)) return;
+      if (fault) return void this.missing.set(stream.name, fault);
+      this.missing.delete(stream.name);
+      exists();
+      this.announce();
+    });
+  }
+
+  private refused({ name }: BrokerStream, fault: StreamFault | undefined): void {
+    if (fault?.kind !== 'refused' || this.farewell) return;
+    this.config.broken(new ConnectionError(`the stream ${name} cannot be used: ${fault.message}`));
+  }
+
+  /** A stored run watches its results itself. */
+  private warnIfStalled(): void {
+    const { terms, pool, warn } = this.config;
+    const faults = [...this.hosts.values()].map(
+      (host) => host.channel.fault?.message ?? (!terms.run && host.storeFault),
+    );
+    const why = [...this.missing.values()].find(Boolean)?.message ?? faults.find(Boolean);
+    const before = this.stalledMs;
+    this.stalledMs = why ? before + terms.heartbeatMs : 0;
+    if (before < STALLED_MS && this.stalledMs >= STALLED_MS)
+      warn(
+        `the pool ${pool} waits, because the server does not store its messages (${why}): look in the log of the server`,
+      );
+  }
+
   private finishIfAlone(): void {
     const done = this.farewell?.done;
     if (!this.farewell || !done || this.hosts.size > 0) return;
     this.farewell.done = undefined;
     this.timers.stop();
+    this.mailbox?.close();
     done();
   }
 
@@ -129,7 +189,8 @@ export class HostRegistry {
     const { terms, broker, canJudge } = this.config;
     const parting = this.farewell?.parting;
     if (parting) broker.publish(subject, writeNotice<ControllerNotice>({ type: 'part', terms, parting }));
-    else if (canJudge()) broker.publish(subject, writeNotice<ControllerNotice>({ type: 'invite', terms }));
+    else if (canJudge() && this.missing.size === 0)
+      broker.publish(subject, writeNotice<ControllerNotice>({ type: 'invite', terms }));
   }
 
   private tellExpired(session: string): void {
@@ -182,28 +243,27 @@ export class HostRegistry {
     const { hostId } = parseSessionId(session);
     const before = this.hosts.get(hostId);
     // What the host has stored in its last session must be read first.
-    if (before && terms.run && !isStored) return void Object.assign(before, { silentMs: 0 });
+    if (before && !isStored) return void Object.assign(before, { silentMs: 0 });
     if (before) this.end(before, terms.run ? undefined : 'gave up its tasks');
     if (this.farewell) return undefined;
+    const stream = requestsTo(broker, pool, hostId);
     const channel: RemoteHost['channel'] = new Channel({
       broker,
       clock,
       session,
-      subject: oneHost(pool, hostId),
+      stream,
       receive: (message, bytes, position) => this.config.receive(host, message, bytes, position),
       unreadable: (error) => this.end(host, `sent a message that cannot be read (${describeThrown(error)})`),
+      // A stored run ends if its results are lost.
+      lost: () => (terms.run ? undefined : this.end(host, 'sent a message that the server has lost')),
+      replied: (fault) => this.refused(stream, fault),
     });
     const host = new RemoteHost(++this.arrivals, session, hostId, channel);
     channel.open();
+    channel.keepAlive();
     this.sessions.set(session, host);
     this.hosts.set(hostId, host);
-    this.shareLimit();
     return host;
-  }
-
-  private shareLimit(): void {
-    // Stored answers come through one reader, with the flow control of the server.
-    if (!this.config.terms.run) for (const { channel } of this.hosts.values()) channel.shareAmong(this.hosts.size);
   }
 
   private setOverdue(host: RemoteHost, isOverdue: boolean): void {
@@ -215,9 +275,15 @@ export class HostRegistry {
   private tick(hasServer: boolean): void {
     const { terms, hostTimeout, canJudge } = this.config;
     this.announce();
-    this.shareLimit();
-    if (!this.farewell && !(hasServer && canJudge())) return;
+    if (hasServer) this.warnIfStalled();
+    if (!this.farewell && !hasServer) return;
+    const mayJudge = this.farewell || canJudge();
     for (const host of [...this.hosts.values()]) {
+      // Heartbeats come during an election of the servers, too. So the wait for a dead host runs beside it.
+      if (!mayJudge) {
+        host.silentMs = Math.max(host.silentMs, silenceAfterOutage(terms.ackWait, host.silentMs + terms.heartbeatMs));
+        continue;
+      }
       host.silentMs += terms.heartbeatMs;
       if (host.silentMs >= Math.min(hostTimeout, terms.ackWait / 2)) this.config.doubted(host);
       if (host.silentMs >= (this.farewell ? hostTimeout : terms.ackWait)) this.end(host, 'went away');

@@ -1,10 +1,10 @@
 import { loadedSerializers } from '#platform';
 import type { Broker, Connector } from '../../../base/contract/broker.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
-import type { SolverOffer } from '../../../base/contract/solver.js';
 import type { WorkerId } from '../../../base/contract/task.js';
 import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
-import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
+import { type Serializers, threadsJsSerializer } from '../../../base/interop/threads-js-serializers.js';
+import { serializerMisfit } from '../../../base/wire/serializer-sample.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
 import { AttemptLines } from '../../../platform/node/logs/attempt-lines.js';
 import {
@@ -12,7 +12,6 @@ import {
   type MemberHandle,
   type PoolCrew,
   type PoolEngine,
-  ThreadsJsValues,
   ThroughputMeter,
   withText,
 } from '../../../pool/extension.js';
@@ -21,9 +20,11 @@ import { checkMessageSize } from '../protocol/channel.js';
 import { encode } from '../protocol/codec.js';
 import type { HostFailure, Joined, LogMessage, Parting, StoredRun, UpMessage } from '../protocol/messages.js';
 import { warnOfShortAckWait } from '../protocol/server-outages.js';
+import { Timers } from '../protocol/timers.js';
 import { SharedGate } from '../shared/shared-gate.js';
 import { HostRegistry } from './host-registry.js';
 import type { JournalPort } from './journal-port.js';
+import { LOOK_FOR_HOSTS_MS, missingHostsWarning } from './missing-hosts.js';
 import type { RemoteHost } from './remote-host.js';
 import { RemoteSlots } from './remote-slots.js';
 import { streamBudgets } from './result-budget.js';
@@ -46,6 +47,7 @@ export interface CrewLeader {
 export class RemoteCrew implements PoolCrew {
   readonly id: string;
   readonly engine: PoolEngine;
+  readonly gate: SharedGate | undefined;
   registry: HostRegistry | undefined;
   isStopping = false;
   private readonly options: CheckedController;
@@ -54,15 +56,16 @@ export class RemoteCrew implements PoolCrew {
   private readonly slots: RemoteSlots;
   /** A stored run has a budget of its own. */
   private readonly limitResults: ReturnType<typeof streamBudgets> | undefined;
-  private readonly gate: SharedGate | undefined;
   private readonly disconnect: (done: () => void) => void;
   private readonly shown = new Set<RemoteHost>();
   private readonly broadcasts: unknown[] = [];
+  private readonly timers: Timers;
   private readonly meter: ThroughputMeter;
   private readonly lastLines = new AttemptLines();
   /** What the worker file of the first host that fitted calls. */
   private solverKind: string | undefined;
-  private misfit: { readonly offer: SolverOffer | undefined } | undefined;
+  private misfit: Joined | undefined;
+  private readonly versions = new Set<string>();
   private lostWorkers = 0;
   /** The worker that was lost last. All its slots report it. */
   private lastLost = '';
@@ -81,6 +84,7 @@ export class RemoteCrew implements PoolCrew {
     this.connector = connector;
     this.leader = leader;
     this.id = connector.uniqueId();
+    this.timers = new Timers(clock);
     this.meter = new ThroughputMeter(clock.now(), 1);
     this.engine = assemblePool(options, clock, () => this);
     this.limitResults = leader.journal ? undefined : streamBudgets(this.engine.stages.dispatcher, options.queueBytes);
@@ -102,7 +106,10 @@ export class RemoteCrew implements PoolCrew {
       pool: options.name,
       name: this.id,
       connected: (broker) => leader.connected(broker),
-      reconnected: () => this.registry?.reconnected(),
+      reconnected: () => {
+        this.registry?.reconnected();
+        this.gate?.permits.reconnected();
+      },
       failed: (error) => {
         leader.failed(error);
         this.terminate();
@@ -115,7 +122,7 @@ export class RemoteCrew implements PoolCrew {
     const { name: pool, ackWait, hostTimeout, grace, stopTimeout, logs } = this.options;
     // Fractions could add up to just below the limit, which would cost one more heartbeat.
     const heartbeatMs = Math.ceil(Math.min(ackWait, hostTimeout, 3_000) / HEARTBEATS);
-    this.gate?.permits.replica.log.connect(broker);
+    this.gate?.permits.connect(broker);
     this.registry = new HostRegistry({
       broker,
       clock: this.connector.clock,
@@ -127,17 +134,21 @@ export class RemoteCrew implements PoolCrew {
       printed: (message) => this.printed(message),
       changed: (host) => {
         // By the first sign of life all hosts have answered. If none fits, the options are wrong.
-        if (this.misfit && !this.solverKind) this.engine.offered(this.misfit.offer);
+        if (this.misfit && !this.solverKind) this.engine.offered(this.misfit.offer, this.misfit.values);
         this.slots.sick.review();
         this.slots.placement.changed(host);
         this.slots.placement.rebalance();
         this.engine.changed();
       },
       failed: (host, failure) => this.hostFailed(host, failure),
+      broken: (error) => this.leader.failed(error),
+      warn: (message) => this.engine.stages.warn(message),
       doubted: (host) => this.slots.withhold(host),
       trusted: (host) => this.slots.restore(host),
       ended: (host, reason) => this.ended(host, reason),
     });
+    const look = missingHostsWarning(pool, this.engine);
+    this.timers.every(LOOK_FOR_HOSTS_MS, () => broker.isConnected && isLeading() && look(this.shown));
     return this.registry;
   }
 
@@ -156,6 +167,7 @@ export class RemoteCrew implements PoolCrew {
   close(): void {
     if (this.isClosing) return;
     this.isClosing = true;
+    this.timers.stop();
     const disconnect = (): void =>
       this.disconnect(() => {
         this.isClosed = true;
@@ -204,7 +216,7 @@ export class RemoteCrew implements PoolCrew {
     // Throws now, and not when a host joins.
     checkMessageSize(encode({ type: 'broadcast', message, index }).length);
     this.broadcasts.push(message);
-    for (const { channel } of this.shown) channel.send({ type: 'broadcast', message, index });
+    for (const { channel, canDecode } of this.shown) if (canDecode) channel.send({ type: 'broadcast', message, index });
   }
 
   profile(): never {
@@ -216,6 +228,7 @@ export class RemoteCrew implements PoolCrew {
   stop(abort?: unknown): void {
     if (this.isStopping) return;
     this.isStopping = true;
+    this.timers.stop();
     this.connection = this.engine.stages.membership.addConnection();
     if (this.isClosed) this.connection.leave();
     if (abort || !this.registry || this.broadcasts.length === 0) return this.leader.stopped();
@@ -263,45 +276,74 @@ export class RemoteCrew implements PoolCrew {
     this.engine.logs$.next(line);
   }
 
-  private joined(host: RemoteHost, { name, details, offer, threadsJs, inherited }: Joined): void {
+  private joined(host: RemoteHost, joined: Joined): void {
+    const { name, details, version, values } = joined;
     const { engine, leader } = this;
     for (const other of this.shown) if (other.phase === 'lost' && other.name === name) this.hide(other);
     Object.assign(host, { name, details });
-    if (threadsJs) {
-      const isRefused = leader.journal || this.options.shared?.ids;
-      const serializers = isRefused ? refusing(leader.journal ? 'natsPool' : 'shared.ids') : undefined;
-      host.threadsJs = new ThreadsJsValues({ ...threadsJs, serializers }, (cause) => leader.failed(cause));
-    }
+    const misfit = serializerMisfit(this.options.serializer, values);
+    host.canDecode = !misfit;
     this.shown.add(host);
-    for (const [index, message] of this.broadcasts.entries()) host.channel.send({ type: 'broadcast', message, index });
+    if (host.canDecode)
+      for (const [index, message] of this.broadcasts.entries())
+        host.channel.send({ type: 'broadcast', message, index });
     host.member = engine.stages.membership.addHost(name);
     host.report();
-    const fits = this.accept(name, offer);
+    const fits = this.acceptVersion(name, version) && this.accept(joined, misfit);
+    if (fits) this.noteVersion(joined);
     const admitted = (): void => {
       if (fits && host.phase === 'serving') this.slots.add(host, details.slots);
     };
-    if (leader.journal) leader.journal.admit(host.hostId, inherited, admitted);
+    if (leader.journal) leader.journal.admit(host.hostId, joined, admitted);
     else admitted();
   }
 
-  /** Learns the solvers of a host. Returns false if it has another kind of worker file than the pool. */
-  private accept(name: string, offer: SolverOffer | undefined): boolean {
-    const kind =
-      offer === 'batch' ? 'exposeBatchSolver' : offer && !offer.includes('') ? 'exposeSolvers' : 'exposeSolver';
-    const fits = (offer === 'batch') === (this.options.window !== undefined) && kind === (this.solverKind ?? kind);
-    if (fits) {
-      this.solverKind = kind;
-      this.engine.offered(offer);
-    } else {
-      this.misfit = { offer };
-      const why = this.solverKind
-        ? `but that of the first host called ${this.solverKind}. To change this, start the pool again`
-        : 'which does not fit the option window';
+  /** Returns false if the pool insists on another version of the worker file. */
+  private acceptVersion(host: string, version: string | undefined): boolean {
+    const { name, version: wanted } = this.options;
+    if (wanted === undefined || version === wanted) return true;
+    const why = `its worker has the version ${version ?? 'unknown'}, and the option version asks for ${wanted}`;
+    this.engine.stages.warn(`host ${host} gets no tasks of the pool ${name}: ${why}`);
+    return false;
+  }
+
+  /** Only a host that can get tasks can mix the results. */
+  private noteVersion({ name: host, version, details }: Joined): void {
+    const { name, on } = this.options as CheckedController & { readonly on?: unknown };
+    const known = this.leader.journal?.versions() ?? this.versions;
+    if (version === undefined || known.has(version) || (typeof on === 'string' && !details.labels.includes(on))) return;
+    if (known.size > 0)
       this.engine.stages.warn(
-        `host ${name} gets no tasks of the pool ${this.options.name}: its worker file calls ${kind}, ${why}`,
+        `the pool ${name} mixes results of different worker files: host ${host} has the version ${version}, and hosts before it had ${[...known].join(', ')}. To insist on one, give the option version (--worker-version)`,
       );
+    known.add(version);
+  }
+
+  /** Learns the solvers of a host. Returns false if it has another kind of worker file than the pool. */
+  private accept(joined: Joined, misfit: Error | undefined): boolean {
+    const { name, offer, values } = joined;
+    const { engine, options, leader } = this;
+    const kind = kindOf(joined);
+    const fits = (offer === 'batch') === (options.window !== undefined) && kind === (this.solverKind ?? kind);
+    if (fits && !misfit) {
+      this.solverKind = kind;
+      const refuser = leader.journal ? 'natsPool' : options.shared?.ids && 'shared.ids';
+      if (values.isThreadsJs)
+        engine.stages.dispatcher.serializer ??= threadsJsSerializer(
+          refuser ? refusing(refuser) : loadedSerializers(),
+          values.spread,
+        );
+      engine.offered(offer, values);
+      return true;
     }
-    return fits;
+    this.misfit = joined;
+    const why = this.solverKind
+      ? `but that of the first host called ${this.solverKind}. To change this, start the pool again`
+      : 'which does not fit the option window';
+    engine.stages.warn(
+      `host ${name} gets no tasks of the pool ${options.name}: ${misfit?.message ?? `its worker file calls ${kind}, ${why}`}`,
+    );
+    return false;
   }
 
   private hostFailed(host: RemoteHost, { reason, isByBroadcast }: HostFailure): void {
@@ -334,18 +376,28 @@ export class RemoteCrew implements PoolCrew {
   }
 }
 
+/** Says what the worker file of a host calls. */
+function kindOf({ offer, values: { isThreadsJs, spread } }: Joined): string {
+  if (offer === 'batch') return 'exposeBatchSolver';
+  const isNamed = offer && !offer.includes('');
+  if (isThreadsJs) return `expose${isNamed ? ' with methods' : ''}${spread ? ', with spread' : ''}`;
+  return isNamed ? 'exposeSolvers' : 'exposeSolver';
+}
+
 /** Returns serializers that throw where those of the program would change a value: other controllers would get it changed. */
 function refusing(what: string): Serializers {
   const { serialize, deserialize } = loadedSerializers();
   const checked = (convert: (value: unknown) => unknown) => (value: unknown) => {
     const made = convert(value);
     if (Object.is(made, value) || made instanceof Error || value instanceof Error) return made;
-    throw new TypeError(`the serializers of threads.js cannot be used with ${what}: send and return plain data`);
+    throw new TypeError(
+      `the serializers of threads.js cannot be used with ${what}: send and return plain data, or use exposeSolver and the option serializer`,
+    );
   };
   return { serialize: checked(serialize), deserialize: checked(deserialize) };
 }
 
-/** Opens a pool on the hosts that stores nothing on the server. */
+/** Opens a pool on the hosts that stores no run. */
 export function openRemotePool(options: CheckedController, connector: Connector): PoolEngine {
   const crew: RemoteCrew = new RemoteCrew(options, connector, {
     journal: undefined,

@@ -3,7 +3,7 @@ import type { StreamFault } from '../../../base/contract/broker.js';
 import type { HostDetails } from '../../../base/contract/pool-status.js';
 import type { MemberState } from '../../../base/contract/quorum.js';
 import type { WorkerId } from '../../../base/contract/task.js';
-import type { MemberHandle, ThreadsJsValues } from '../../../pool/extension.js';
+import type { MemberHandle } from '../../../pool/extension.js';
 import type { Channel } from '../protocol/channel.js';
 import type { DownMessage, UpMessage } from '../protocol/messages.js';
 
@@ -18,8 +18,8 @@ export class RemoteHost {
   details: HostDetails = { labels: [], slots: 0, held: 0, oldestMs: 0, workers: [] };
   /** Set once it has said who it is. */
   member: MemberHandle | undefined;
-  /** Only if its workers call `expose` of threads.js. */
-  threadsJs: ThreadsJsValues | undefined;
+  /** Its workers have the serializer of the pool, or neither has one. */
+  canDecode = false;
   phase: 'serving' | 'leaving' | 'stopping' | 'stopped' | 'lost' = 'serving';
   hasFailed = false;
   /** It seems sick, and gets no tasks for a while. */

@@ -124,8 +124,7 @@ export class RemoteSlots {
       this.dispatcher.timeouts.expire(slot, answer.lease, answer.ranMs, this.now(), host.name);
     else if (answer.type === 'begun') this.awaitingHost.delete(slot);
     else if (answer.type === 'frame') {
-      const [frame] = host.threadsJs?.up([answer.frame]) ?? [answer.frame];
-      if (!frame) return;
+      const { frame } = answer;
       if (frame.type === 'returned') {
         // More may wait there, for which yet another host has room.
         host.mayYield ||= frame.leases.length > 0;
@@ -234,8 +233,7 @@ export class RemoteSlots {
     const ledger = state.workers.get(slot);
     const host = this.placement.choose(slot);
     if (!ledger || !host) return;
-    const sent = (host.threadsJs?.down(frame) ?? frame) as TasksFrame;
-    if (this.checkClones) for (const value of sent.values) if (findCloneLoss(value)) throw lossError(value);
+    if (this.checkClones) for (const value of frame.values) if (findCloneLoss(value)) throw lossError(value);
     const from = frame.first - ledger.firstOpenLease;
     const tasks = ledger.openLeases.slice(from, from + frame.values.length) as Task[];
     const entries = this.journal?.leasing(tasks);
@@ -243,8 +241,9 @@ export class RemoteSlots {
       const leases = tasks.map((_, at) => frame.first + at);
       return this.dispatcher.apply({ type: 'taken-back', worker: slot, leases, waitMs: entries.waitMs });
     }
-    const message = batchMessage(state, slot, sent, tasks, entries, this.sick.failedOn(host, tasks));
+    const message = batchMessage(state, slot, frame, tasks, entries, this.sick.failedOn(host, tasks));
     host.channel.send(message);
+    for (const task of tasks) task.host = host.name;
     if (message.alone === 'host') this.awaitingHost.add(slot);
     else this.awaitingHost.delete(slot);
     this.count(slot, tasks.length);

@@ -1,6 +1,7 @@
 import type { Broker, Connector } from '../../../base/contract/broker.js';
-import type { OpenSource, SourceSink } from '../../../base/contract/source.js';
+import type { OpenSource } from '../../../base/contract/source.js';
 import { OptionError, PoolClosedError } from '../../../base/errors/error-classes.js';
+import { sampleOf } from '../../../base/wire/serializer-sample.js';
 import {
   DEFAULT_BYTES,
   type Destination,
@@ -18,7 +19,9 @@ import { ResultBudget } from '../controller/result-budget.js';
 import { ConnectionError, ReplacedError, RunDeletedError } from '../nats-errors.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import { INHERITED } from '../protocol/messages.js';
+import { anotherJob, warnOfResuming } from './another-job.js';
 import { endRun } from './end-run.js';
+import { TaskHashes } from './fingerprint.js';
 import { type Lead, LeaderElection } from './leader-election.js';
 import { ReceiptSink } from './receipt-sink.js';
 import { ResumingSource } from './resuming-source.js';
@@ -34,7 +37,8 @@ export class DurableRun {
   private readonly crew: RemoteCrew;
   private readonly journal: RunJournal;
   private readonly budget: ResultBudget;
-  private intake: { readonly source: ResumingSource; readonly sink: SourceSink<unknown> } | undefined;
+  private readonly hashes: TaskHashes;
+  private source: ResumingSource | undefined;
   private sinkEvents: SinkEvents | undefined;
   private store: RunStore | undefined;
   private election: LeaderElection | undefined;
@@ -51,6 +55,7 @@ export class DurableRun {
   constructor(options: CheckedRun, connector: Connector) {
     this.options = options;
     this.connector = connector;
+    this.hashes = new TaskHashes(options);
     const dispatcher = () => this.crew.engine.stages.dispatcher;
     this.budget = new ResultBudget({
       resultCapacity: options.resultCapacity,
@@ -67,7 +72,6 @@ export class DurableRun {
       options,
       budget: this.budget,
       timeOfDay: () => connector.timeOfDay(),
-      pulled: () => this.intake?.source.number ?? 0,
       changed: () => this.leading?.leader.checkpointSoon(),
     });
     this.crew = new RemoteCrew(options, connector, {
@@ -102,12 +106,12 @@ export class DurableRun {
       terminate: (...how) => engine.terminate(...how),
       close: (done, early) => {
         const close = (): void => {
-          this.isCutShort ||= early !== undefined && !this.intake?.source.isSpent();
+          this.isCutShort ||= early !== undefined && !this.source?.isSpent();
           engine.close(done, early);
         };
         if (!early?.isWanted || !this.leading?.leader.takeover) return close();
         engine.resume();
-        this.intake?.source.whenCaughtUp(close);
+        this.source?.whenCaughtUp(close);
       },
     };
   }
@@ -121,8 +125,18 @@ export class DurableRun {
       ...request,
       open: (sink, patience) => {
         const canSeek = typeof scheduler === 'function' && scheduler.length > 0;
-        const source = new ResumingSource({ open: request.open, sink, patience, canSeek, isOrdered });
-        this.intake = { source, sink };
+        const source = new ResumingSource({
+          open: request.open,
+          sink,
+          patience,
+          canSeek,
+          isOrdered,
+          serializer: options.serializer,
+          hashOf: (number, task) => this.hashes.of(number, task),
+          refuse: (why) => this.refuse(why),
+          recognized: (ledger, isOver) => warnOfResuming(this.store as RunStore, ledger, isOver),
+        });
+        this.source = source;
         // It may be hot, and must miss nothing while the controller connects.
         if (!canSeek) source.openAt(0);
         return source;
@@ -143,10 +157,11 @@ export class DurableRun {
     const { journal } = this;
     return {
       keepsTasks: () => this.isKept,
-      admit: (hostId, inherited, admitted) => {
+      versions: () => journal.ledger.versions,
+      admit: (hostId, joined, admitted) => {
         journal.ledger.hosts.add(hostId);
         this.leading?.leader.checkpoint(admitted);
-        this.leading?.leader.takeover?.joined(hostId, inherited);
+        this.leading?.leader.takeover?.joined(hostId, joined);
       },
       hostGone: (hostId) => {
         journal.ledger.hosts.delete(hostId);
@@ -183,20 +198,27 @@ export class DurableRun {
   }
 
   private elect(store: RunStore): void {
-    const { crew, journal, budget, intake } = this;
-    if (this.hurry || !intake) return;
-    const { source, sink } = intake;
-    this.election = new LeaderElection(store, crew.id, {
+    const { crew, journal, budget, source, options } = this;
+    if (this.hurry || !source) return;
+    const job = { solver: options.solver, sample: sampleOf(options.serializer, 'pool'), list: this.hashes.list };
+    this.election = new LeaderElection(store, crew.id, job, {
       cleared: () => this.elect(store),
-      completed: () => source.stop(() => sink.end()),
+      completed: (input) => source.confirm(input),
       won: (lead) => {
         if (lead.previous) waitOutRates(store, crew.engine.stages.dispatcher, lead.previous);
         this.leading = { lead, leader: new RunLeader({ store, lead, crew, journal, source, budget }) };
         if (this.endWhenWon) this.endWhenWon();
-        else if (lead.record.epoch > 1 && !isRepeatable(this.options)) this.fail(cannotResume(this.options));
+        else if (lead.record.epoch > 1 && !isRepeatable(options)) this.fail(cannotResume(options));
         else if (lead.previous) crew.engine.changed();
       },
     });
+  }
+
+  private refuse(why: string): void {
+    const takeover = this.leading?.leader.takeover;
+    // The hosts of this controller have served nothing.
+    if (takeover) takeover.ledger.versions = takeover.versions;
+    this.fail(anotherJob(this.store as RunStore, why));
   }
 
   private fail(error: unknown): void {

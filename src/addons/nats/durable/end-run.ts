@@ -65,7 +65,10 @@ export function endRun(
     store.info(store.state, (info) => (info ? stored() : store.results.delete(stored)));
   } else if (error instanceof StorageFullError && leader.lease.isStorageFull) endWithoutRecord();
   else if (isKept) leader.resign({ leaseMs: 0 }, stored);
-  else leader.resign({ ending: { error: ending && summaryOf(ending.error) } }, () => deleteWhenRead(PAUSES));
+  else
+    leader.resign({ ending: { error: ending && summaryOf(ending.error), input: lead.ledger.input } }, () =>
+      deleteWhenRead(PAUSES),
+    );
   if (error instanceof RunDeletedError) crew.part({ how: 'deleted', message: error.message }, finish('hosts'));
   else crew.part({ how: isKept ? 'kept' : 'over' }, finish('hosts'));
   return stored;

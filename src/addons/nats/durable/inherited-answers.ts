@@ -2,6 +2,7 @@ import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Restored } from '../../../base/contract/source.js';
 import type { Task } from '../../../base/contract/task.js';
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
+import { decodeWith, type Serializer } from '../../../base/serialization/serializer.js';
 import { decodeError, restMsOf } from '../../../base/wire/decode-error.js';
 import type { EncodedError, OutcomesFrame, PartsFrame } from '../../../base/wire/worker-frames.js';
 import { retryAfter, taskError, timeoutError } from '../../../pool/extension.js';
@@ -19,7 +20,9 @@ interface Found {
   /** Set if an attempt has succeeded: its one result, or how many it has. */
   outcome?: { readonly value: unknown } | { readonly results: number };
   /** Failed attempts by their number: what was thrown, or the time limit. */
-  readonly failures: Map<number, EncodedError | number>;
+  readonly failures: Map<number, readonly [failure: EncodedError | number, host: string]>;
+  /** Where the attempt ran that has succeeded. */
+  host?: string;
   ranMs: number;
 }
 
@@ -27,6 +30,7 @@ interface Found {
 export interface Inheritance {
   readonly restored: Restored;
   readonly pin: Pin | undefined;
+  readonly host: string | undefined;
 }
 
 /** Collects what hosts have answered to earlier controllers of the run. */
@@ -48,12 +52,12 @@ export class InheritedAnswers {
     for (let at = 0; at < about.count; at++) {
       const name = itemAt(about.names, at);
       if (!ledger.isOpen(name) || !isWanted(name)) continue;
-      // A packet that the server refused at first is stored behind later ones. So parts may follow their outcome.
+      // Another attempt may fill gaps, so parts may follow their outcome.
       if (answer.type === 'frame' && answer.frame.type === 'parts') this.addParts(name, answer.frame, about);
       if (this.found.get(name)?.outcome) continue;
-      if (typeof name === 'number') ledger.pulled = Math.max(ledger.pulled, name + 1);
       noteBegun(ledger, answer, about, at);
-      if (answer.type === 'timed-out') this.entry(name).failures.set(about.attempts?.[at] ?? 1, answer.timeout);
+      if (answer.type === 'timed-out')
+        this.entry(name).failures.set(about.attempts?.[at] ?? 1, [answer.timeout, about.host]);
       if (answer.type !== 'frame') continue;
       const { frame } = answer;
       if (frame.type === 'outcomes' && !frame.isFailedWindow) this.addOutcome(name, frame, about, at);
@@ -69,10 +73,10 @@ export class InheritedAnswers {
     if (!found && !this.ledger.notes.has(name)) return undefined;
     this.found.delete(name);
     const given = this.ledger.notes.get(name)?.given ?? 0;
-    const results = found && resultsOf(found, options.rerun === 'repeat' ? 0 : given);
+    const results = found && decoded(resultsOf(found, options.rerun === 'repeat' ? 0 : given), options.serializer);
     const history = results ? undefined : this.judge(name, value, found, options, timeOfDay);
     const restored = { values: [value], results: results ?? [], times: [found?.ranMs ?? 0], history };
-    if (results || history) return { restored, pin: found?.pin };
+    if (results || history) return { restored, pin: found?.pin, host: found?.host };
     if (found) this.pins.release(found.pin);
     return undefined;
   }
@@ -92,7 +96,7 @@ export class InheritedAnswers {
     const isSpent = options.rerun === 'fail' && given > 0;
     // The results that it gave before it failed were not all taken, and only another attempt delivers them.
     const failures = found?.parts.has(given) && !isSpent ? [] : [...(found?.failures ?? [])];
-    for (const [attempt, failure] of failures.sort(([a], [b]) => a - b)) {
+    for (const [attempt, [failure, host]] of failures.sort(([a], [b]) => a - b)) {
       if (attempt <= task.attempts) continue;
       const restMs = typeof failure === 'number' ? undefined : restMsOf(failure);
       if (restMs !== undefined) {
@@ -103,7 +107,7 @@ export class InheritedAnswers {
       task.attempts = attempt - 1;
       const isLate = typeof failure === 'number';
       const error = isLate ? timeoutError({ ...task, timeout: failure }) : taskError(task, decodeError(failure));
-      const last = { attempt, error, workerId: 0, ranMs: found?.ranMs ?? 0 };
+      const last = { attempt, error, workerId: 0, host, ranMs: found?.ranMs ?? 0 };
       history.push(last);
       const waitMs = retryAfter(options.retry, task, isLate ? error : error.cause);
       if (waitMs === undefined || isSpent) return history;
@@ -136,12 +140,14 @@ export class InheritedAnswers {
     const found = this.entry(name);
     const value = frame.values[at];
     found.ranMs = frame.times?.[at] ?? frame.ranMs / about.count;
-    if (frame.failed?.includes(at)) return void found.failures.set(about.attempts?.[at] ?? 1, value as EncodedError);
+    if (frame.failed?.includes(at))
+      return void found.failures.set(about.attempts?.[at] ?? 1, [value as EncodedError, about.host]);
+    found.host = about.host;
     const results = about.results?.[frame.ended?.indexOf(at) ?? -1];
     found.outcome = results === undefined ? { value } : { results };
     const children = frame.children?.find(([position]) => position === at)?.[1];
     if (children && !ledger.notes.get(name)?.hasBorn)
-      this.born(ledger.addChildren(name, familyOf(about, at), children, ledger.pulled));
+      this.born(ledger.addChildren(name, familyOf(about, at), children));
   }
 
   private entry(name: TaskName): Found {
@@ -165,6 +171,15 @@ export function noteBegun(ledger: RunLedger, answer: Answer, { names, attempts }
 
 const isFree = ({ isFailedWindow, failed, values }: OutcomesFrame, at: number): boolean =>
   isFailedWindow ?? (failed?.includes(at) === true && restMsOf(values[at] as EncodedError) !== undefined);
+
+/** If the serializer throws, the task runs again, and then fails as any other would. */
+function decoded(results: unknown[] | undefined, serializer: Serializer | undefined): unknown[] | undefined {
+  try {
+    return results?.map((data) => decodeWith(serializer, data));
+  } catch {
+    return undefined;
+  }
+}
 
 /** Returns the results from number `from` on, if the task has succeeded and none is missing. */
 function resultsOf({ outcome, parts }: Found, from: number): unknown[] | undefined {

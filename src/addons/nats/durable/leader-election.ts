@@ -1,13 +1,17 @@
 import type { BrokerStream, StreamFault, StreamInfo } from '../../../base/contract/broker.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
+import { canRead } from '../../../base/wire/serializer-sample.js';
 import { RunEndedError } from '../nats-errors.js';
 import { decode } from '../protocol/codec.js';
+import type { Fingerprint } from '../protocol/messages.js';
 import { Reassembler, readPacket, writeNotice } from '../protocol/packet.js';
 import { standbys } from '../protocol/subjects.js';
+import { anotherJob, warnOfWaiting } from './another-job.js';
+import { HostSilence } from './host-silence.js';
 import { RunLedger } from './run-ledger.js';
 import { LAG_MS, RETRY_MS, type RunStore } from './run-store.js';
-import { recordPackets, type StateRecord } from './state-record.js';
+import { type Job, recordPackets, type StateRecord } from './state-record.js';
 
 const POLLS_PER_LEASE = 8;
 
@@ -20,12 +24,15 @@ export interface Lead {
   readonly claimedAt: number;
   /** The last record of the controller before. */
   readonly previous: StateRecord | undefined;
+  /** The ids of the controllers before, as far as their records are kept. */
+  readonly predecessors: readonly string[];
+  readonly silence: HostSilence;
 }
 
 export interface ElectionEvents {
   won(lead: Lead): void;
-  /** Another controller has delivered all results. */
-  completed(): void;
+  /** Another controller has delivered the results of these tasks. */
+  completed(input: Fingerprint): void;
   /** The run was over, or ending, before this controller came, or it had no room. Its streams are gone, so a new one can begin. */
   cleared(): void;
 }
@@ -34,9 +41,12 @@ export interface ElectionEvents {
 export class LeaderElection {
   private readonly store: RunStore;
   private readonly id: string;
+  private readonly job: Job;
   private readonly events: ElectionEvents;
   private readonly ledger = new RunLedger();
   private readonly reassembler = new Reassembler();
+  private readonly silence: HostSilence;
+  private readonly predecessors = new Set<string>();
   /** The stream as it was found. */
   private found: StreamInfo | undefined;
   private record: StateRecord | undefined;
@@ -47,13 +57,16 @@ export class LeaderElection {
   private noRoom: StreamFault | undefined;
   private isReleasing = false;
   private isOver = false;
+  private hasWarned = false;
   private withdrawn: (() => void) | undefined;
   private unfollow: (() => void) | undefined;
 
-  constructor(store: RunStore, id: string, events: ElectionEvents) {
+  constructor(store: RunStore, id: string, job: Job, events: ElectionEvents) {
     this.store = store;
     this.id = id;
+    this.job = job;
     this.events = events;
+    this.silence = new HostSilence(store);
     store.create(
       store.state,
       (info) => this.reserve(info),
@@ -102,6 +115,7 @@ export class LeaderElection {
 
   private stop(): void {
     this.isOver = true;
+    this.silence.stop();
     this.unfollow?.();
   }
 
@@ -133,13 +147,35 @@ export class LeaderElection {
     const isRead = isEmpty || this.read >= info.last;
     if (!isRead && this.silentMs > (record?.leaseMs ?? 0) + LAG_MS) return store.broken(store.state, 'cannot be read');
     const isFree = info.last === 0 || (isRead && this.silentMs >= (record?.leaseMs ?? leaseTimeout));
+    const { difference } = this;
     if (!isFree) {
-      if (!record?.standbys.includes(this.id)) store.broker.publish(standbys(name, run), writeNotice(this.id));
+      if (difference && isRead && !record?.ending && !this.hasWarned) {
+        this.hasWarned = true;
+        warnOfWaiting(store, difference);
+      }
+      if (record && !difference && !record.standbys.includes(this.id))
+        store.broker.publish(standbys(name, run), writeNotice(this.id));
       return this.poll(record && !record.ending ? leaseTimeout / POLLS_PER_LEASE : RETRY_MS / 5);
     }
+    if (!record?.ending && difference) {
+      this.stop();
+      return store.failed(anotherJob(store, difference));
+    }
     if (!record?.ending) return this.claim(info);
+    const { error, input } = record.ending;
     // The last leader died before it had cleaned up.
-    this.clear(info, record.ending.error ? events.cleared : events.completed);
+    this.clear(info, error || difference ? events.cleared : () => events.completed(input));
+  }
+
+  /** Says why the run is another job, as far as that is known without reading the scheduler. */
+  private get difference(): string | undefined {
+    const { version, serializer } = this.store.options;
+    const { solver, sample, list = this.job.list } = this.record?.job ?? this.job;
+    if (solver !== this.job.solver) return `its option solver is ${solver ?? 'not given'}`;
+    if (this.record && !canRead(serializer, sample, 'pool')) return 'its option serializer differs';
+    if (list !== (this.job.list ?? list)) return 'it has another list of tasks';
+    const other = [...this.ledger.versions].find((each) => each !== (version ?? each));
+    return other && `it was served by workers of the version ${other}, and the option version asks for ${version}`;
   }
 
   private clear({ created }: StreamInfo, done: () => void): void {
@@ -149,9 +185,9 @@ export class LeaderElection {
 
   private claim(info: StreamInfo): void {
     const { store, id } = this;
-    const { runId = store.connector.uniqueId(), epoch = 0, standbys = [] } = this.record ?? {};
+    const { runId = store.connector.uniqueId(), epoch = 0, standbys = [], job = this.job } = this.record ?? {};
     const others = standbys.filter((each) => each !== id);
-    const record = { runId, epoch: epoch + 1, leaseMs: store.options.leaseTimeout, standbys: others };
+    const record = { runId, epoch: epoch + 1, job, leaseMs: store.options.leaseTimeout, standbys: others };
     const [packet] = recordPackets(record, id, info.last, store.broker.maxMessageBytes);
     this.claimedAt ??= store.connector.clock.now();
     store.appendState(packet as Uint8Array, info.last, (...[fault, sequence]) => {
@@ -173,6 +209,8 @@ export class LeaderElection {
     this.events.won({
       record,
       previous: this.record,
+      predecessors: [...this.predecessors],
+      silence: this.silence,
       ledger,
       claimedAt,
       info: { ...(this.found as StreamInfo), last },
@@ -188,6 +226,8 @@ export class LeaderElection {
       const record = decode(whole) as StateRecord;
       if (packet.session === this.id) return this.win(record, sequence);
       this.record = record;
+      this.predecessors.add(packet.session);
+      if (sequence > (this.found?.last ?? 0)) this.silence.restart();
       if (record.checkpoint) {
         this.ledger.apply(record.checkpoint);
         this.store.foundRoom();
@@ -198,11 +238,11 @@ export class LeaderElection {
 
   private ended({ ending, standbys, leaseMs }: StateRecord, sequence: number): void {
     const hasWaited = standbys.includes(this.id) || (!ending?.error && sequence > (this.found?.last ?? 0));
-    if (!hasWaited) return;
+    if (!ending || !hasWaited || this.difference) return;
     this.stop();
     // Longer than a new controller waits, so that the two do not delete at the same time.
     const patienceMs = 2 * leaseMs;
-    if (!ending?.error) return this.awaitCleanUp(patienceMs, this.events.completed);
+    if (!ending.error) return this.awaitCleanUp(patienceMs, () => this.events.completed(ending.input));
     const cause = decodeError(ending.error);
     const message = `the run has ended early in the controller that led it: ${describeThrown(cause)}`;
     this.store.failed(new RunEndedError(message, { cause }));

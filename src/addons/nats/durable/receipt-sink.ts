@@ -73,7 +73,9 @@ export class ReceiptSink implements ResultSink {
     };
     const process = options.processResult && processReceipts(options.processResult);
     const processResult =
-      process && ((receipt: unknown, task: unknown) => (isLeft(receipt as Receipt) ? receipt : process(receipt, task)));
+      process &&
+      ((receipt: unknown, task: unknown, host?: string) =>
+        isLeft(receipt as Receipt) ? receipt : process(receipt, task, host));
     this.inner = make({ wanted: 'values', consumer: unwrapping }, { ...options, processResult }, events);
     this.timed = this.inner.timed;
   }

@@ -2,6 +2,7 @@ import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import type { Restored } from '../../../base/contract/source.js';
 import type { Inherited, Task } from '../../../base/contract/task.js';
+import { encodeToKeep } from '../../../base/serialization/serializer.js';
 import { eta } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure } from '../../journal/format/failure-codec.js';
 import type { JournalEntries } from '../controller/journal-port.js';
@@ -17,8 +18,6 @@ export interface RunJournalConfig {
   readonly options: CheckedRun;
   readonly budget: ResultBudget;
   timeOfDay(): number;
-  /** Number of tasks that were taken from the scheduler. */
-  pulled(): number;
   /** The ledger has changed. */
   changed(): void;
 }
@@ -80,6 +79,8 @@ export class RunJournal implements ReceiptEvents {
     const note = this.ledger.notes.get(origin.name);
     const index = this.ledger.indexOf(origin.name);
     if (note || origin.inheritance) this.origins.set(task, origin);
+    const host = origin.inheritance?.host;
+    if (host !== undefined) task.host = host;
     if (!note) return { index };
     const { attempts = 0, losses = 0, history, given, dueAt, child } = note;
     if (child) this.inheritedChildren++;
@@ -92,7 +93,9 @@ export class RunJournal implements ReceiptEvents {
   leasing(tasks: readonly Task[]): JournalEntries {
     const first = (tasks[0] as Task).index;
     const isPlain = (task: Task, at: number): boolean => task.index === first + at && task.attempts === 0;
-    if (this.origins.size === 0 && tasks.every(isPlain)) return { names: first, given: undefined, waitMs: undefined };
+    const { input } = this.ledger;
+    if (this.origins.size === 0 && tasks.every(isPlain))
+      return { names: first, input, given: undefined, waitMs: undefined };
     const now = this.config.timeOfDay();
     const given = tasks.map((task) => this.origins.get(task)?.given ?? 0);
     const waitMs = tasks.map((task) => Math.max(0, (this.origins.get(task)?.dueAt ?? now) - now));
@@ -101,7 +104,12 @@ export class RunJournal implements ReceiptEvents {
       Object.assign(this.origins.get(task) ?? {}, { dueAt: undefined });
     }
     const unlessZero = (list: number[]): number[] | undefined => (list.some(Boolean) ? list : undefined);
-    return { names: tasks.map((task) => this.nameOf(task)), given: unlessZero(given), waitMs: unlessZero(waitMs) };
+    return {
+      names: tasks.map((task) => this.nameOf(task)),
+      input,
+      given: unlessZero(given),
+      waitMs: unlessZero(waitMs),
+    };
   }
 
   /** Records the failed attempts of a task, and when its next one is due. */
@@ -142,8 +150,8 @@ export class RunJournal implements ReceiptEvents {
 
   born(parent: Task, children: readonly Task[]): void {
     const name = this.nameOf(parent);
-    const values = children.map(({ value }) => value);
-    const names = this.ledger.addChildren(name, this.families.get(name) ?? `${name}`, values, this.config.pulled());
+    const values = children.map(({ value }) => encodeToKeep(this.config.options.serializer, value));
+    const names = this.ledger.addChildren(name, this.families.get(name) ?? `${name}`, values);
     for (const [at, child] of children.entries()) this.origins.set(child, { name: names[at] as string });
   }
 

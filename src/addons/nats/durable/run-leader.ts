@@ -65,8 +65,11 @@ export class RunLeader {
     this.lease = new LeaderLease(store, crew.id, lead);
     this.checkpointSoon = timers.throttled(CHECKPOINT_MS, () => this.checkpoint());
     journal.resume(lead.ledger);
+    const revokeClaims = (): void => crew.gate?.permits.revoke(lead.predecessors);
     this.takeover =
-      lead.record.epoch > 1 ? new Takeover(options, journal, source, () => connector.timeOfDay()) : undefined;
+      lead.record.epoch > 1
+        ? new Takeover(options, journal, source, () => connector.timeOfDay(), revokeClaims)
+        : undefined;
     const standby = (id: string): void => {
       if (this.lastNews) return;
       this.lease.standbys.add(id);
@@ -79,7 +82,10 @@ export class RunLeader {
   }
 
   get isStorageFull(): boolean {
-    return this.lease.isStorageFull || this.hosts.some(({ storeFault }) => storeFault === 'full');
+    return (
+      this.lease.isStorageFull ||
+      this.hosts.some(({ storeFault, channel }) => storeFault === 'full' || channel.fault?.kind === 'full')
+    );
   }
 
   /** Stores the ledger, as soon as the write before has ended. */
@@ -124,7 +130,7 @@ export class RunLeader {
     this.unfollow = store.results.follow(this.read + 1, (position, bytes) => this.receive(position, bytes));
     const run = { name: store.options.run, runId, epoch, maxPacketBytes: Math.floor(info.maxBytes / 8) };
     this.registry = crew.invite(store.broker, run, () => this.lease.isCertain);
-    if (!this.takeover) source.start(undefined);
+    if (!this.takeover) source.start(lead.ledger);
     else if (this.read >= info.last) this.takeover.caughtUp();
   }
 
@@ -155,9 +161,8 @@ export class RunLeader {
     if (this.isWriting || !waiting) return;
     this.isWriting = true;
     this.next = undefined;
-    const { journal, source } = this.config;
+    const { journal } = this.config;
     const { ledger } = journal;
-    ledger.pulled = Math.max(ledger.pulled, source.number);
     const floor = this.isPurgeDue && !journal.isHalted ? this.takeFloor() : 0;
     this.lease.write({ checkpoint: lastNews?.ending ? undefined : ledger.checkpoint(), ...lastNews }, () => {
       this.purge(floor);
@@ -168,15 +173,18 @@ export class RunLeader {
     });
   }
 
-  /** Returns the position before which nothing is needed once the ledger is stored as it is now. */
+  /**
+   * Returns the position before which nothing is needed once the ledger is stored as it is now. The last message stays:
+   * a server that is killed while it empties a stream may count from 1 again.
+   */
   private takeFloor(): number {
     this.isPurgeDue = false;
     this.bytesSincePurge = 0;
-    let floor = Math.min(this.read + 1, this.config.journal.pins.oldest, this.takeover?.oldest ?? this.read + 1);
+    let floor = Math.min(this.read, this.config.journal.pins.oldest, this.takeover?.oldest ?? this.read);
     for (const { channel } of this.hosts) floor = Math.min(floor, channel.oldest);
     // What fills the stream may be waiting for a result that finds no room. This process has it all, and after a crash
     // its tasks run again.
-    return floor <= this.purgedBefore && this.isStorageFull ? this.read + 1 : floor;
+    return floor <= this.purgedBefore && this.isStorageFull ? this.read : floor;
   }
 
   private purge(floor: number): void {
@@ -187,13 +195,14 @@ export class RunLeader {
   }
 
   private tick(ms: number): void {
-    const { store, crew } = this.config;
+    const { store, crew, lead } = this.config;
     if (this.lastNews) return;
     this.isPurgeDue ||= this.bytesSinceTick < QUIET_BYTES;
     this.bytesSinceTick = 0;
     this.checkpoint();
     if (!this.found || !store.broker.isConnected) return;
-    if (this.lease.isCertain) this.takeover?.waited(ms, (hostId) => this.registry?.hosts.has(hostId) ?? false);
+    if (this.lease.isCertain)
+      this.takeover?.waited(ms, lead.silence, (hostId) => this.registry?.hosts.has(hostId) ?? false);
     this.fullMs = this.isStorageFull ? this.fullMs + ms : 0;
     if (this.fullMs > 0) crew.engine.changed();
     if (this.fullMs < store.options.storageTimeout) return this.inspect(this.found, ms);

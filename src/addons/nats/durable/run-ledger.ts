@@ -1,5 +1,8 @@
 import type { Failure } from '../../journal/format/failure-codec.js';
-import type { TaskName } from '../protocol/messages.js';
+import type { Fingerprint, TaskName } from '../protocol/messages.js';
+
+/** So many hashes share an entry of a map. One entry for each would slow tiny tasks down. */
+const PAGE = 64;
 
 /** What is known about an open task beyond its name. Most tasks have no note. */
 export interface TaskNote {
@@ -32,9 +35,11 @@ export interface Checkpoint {
   readonly isSnapshot: boolean;
   readonly notes: readonly (readonly [TaskName, TaskNote | undefined])[];
   readonly open: readonly number[];
-  readonly pulled: number;
   readonly counts: TakenCounts;
-  readonly hosts: readonly string[];
+  readonly hosts: Set<string>;
+  readonly versions: Set<string>;
+  readonly input: Fingerprint;
+  readonly takenSum: number;
 }
 
 /** All that the next controller must know about the tasks of a run. A task is open until its outcome is taken. */
@@ -44,8 +49,14 @@ export class RunLedger {
   /** Ids of the hosts that may have tasks. */
   hosts: Set<string> = new Set();
   counts: TakenCounts = { done: 0, failed: 0, retried: 0, children: 0 };
-  /** Number of tasks that were taken from the scheduler. */
-  pulled = 0;
+  /** Of the worker files that have served the run. */
+  versions: Set<string> = new Set();
+  /** The tasks that were taken from the scheduler. */
+  input: Fingerprint = { count: 0, sum: 0, last: 0 };
+  /** The part of `input.sum` that belongs to tasks which are not open. A scheduler that can seek leaves these out. */
+  takenSum = 0;
+  /** The hashes of the open tasks that this controller has read, by the first number of their page. */
+  private readonly hashes = new Map<number, number[]>();
   /** Ranges of open numbers: the first, the one after the last, the first … */
   private open: number[] = [0, Number.MAX_SAFE_INTEGER];
   private readonly dirty = new Set<TaskName>();
@@ -64,8 +75,16 @@ export class RunLedger {
     this.dirty.add(name);
   }
 
+  noteHash(number: number, hash: number): void {
+    const first = number - (number % PAGE);
+    const page = this.hashes.get(first) ?? new Array<number>(PAGE);
+    if (page[0] === undefined) this.hashes.set(first, page);
+    page[number - first] = hash;
+  }
+
   /** Records the children of a task, and returns their names. */
-  addChildren(parent: TaskName, family: string, values: readonly unknown[], after: number): string[] {
+  addChildren(parent: TaskName, family: string, values: readonly unknown[]): string[] {
+    const after = this.input.count;
     const index = this.indexOf(parent);
     this.note(parent, { hasBorn: true });
     return values.map((value, at) => {
@@ -83,32 +102,35 @@ export class RunLedger {
     this.counts.retried += retries;
     if (this.notes.size > 0 && this.notes.delete(name)) this.dirty.add(name);
     if (typeof name !== 'number') return void this.counts.children++;
+    const first = name - (name % PAGE);
+    this.takenSum = (this.takenSum + (this.hashes.get(first)?.[name - first] ?? 0)) | 0;
     const { open } = this;
     const at = this.rangeOf(name);
     if (open[at] === name) open[at] = name + 1;
     else if (open[at + 1] === name + 1) open[at + 1] = name;
     else open.splice(at + 1, 0, name, name + 1);
     if (open[at] === open[at + 1]) open.splice(at, 2);
+    if (this.nextOpen(first) >= first + PAGE) this.hashes.delete(first);
   }
 
-  /** Returns what to store next. A snapshot comes when the changes since the last one are as large as it is. */
+  /** Returns what to store next, and at once: its parts go on changing. A snapshot comes when the changes since the last one are as large as it is. */
   checkpoint(): Checkpoint {
-    const { notes, dirty, open, pulled, counts, hosts } = this;
+    const { notes, dirty, open, counts, hosts, versions, input, takenSum } = this;
     this.changesSinceSnapshot += dirty.size + open.length;
     const isSnapshot = this.changesSinceSnapshot >= notes.size;
     if (isSnapshot) this.changesSinceSnapshot = 0;
     const changed = isSnapshot ? [...notes] : [...dirty].map((name) => [name, notes.get(name)] as const);
     dirty.clear();
-    return { isSnapshot, notes: changed, open, pulled, counts, hosts: [...hosts] };
+    return { isSnapshot, notes: changed, open, counts, hosts, versions, input, takenSum };
   }
 
-  apply({ isSnapshot, notes, open, pulled, counts, hosts }: Checkpoint): void {
+  apply({ isSnapshot, notes, ...rest }: Checkpoint): void {
     if (isSnapshot) this.notes.clear();
     for (const [name, note] of notes) {
       if (note) this.notes.set(name, note);
       else this.notes.delete(name);
     }
-    Object.assign(this, { open: [...open], pulled, counts, hosts: new Set(hosts) });
+    Object.assign(this, rest);
   }
 
   /** Returns the position of the first range that ends after a number. */

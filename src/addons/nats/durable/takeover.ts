@@ -2,13 +2,24 @@ import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { Restored } from '../../../base/contract/source.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 import { tryReadMessage } from '../protocol/message-codec.js';
-import { type Answer, itemAt, type TaskName, type UpMessage } from '../protocol/messages.js';
+import {
+  type Answer,
+  type Fingerprint,
+  itemAt,
+  type Joined,
+  type TaskName,
+  type UpMessage,
+} from '../protocol/messages.js';
 import { type Packet, Reassembler } from '../protocol/packet.js';
 import { parseSessionId } from '../protocol/subjects.js';
+import type { HostSilence } from './host-silence.js';
 import { InheritedAnswers } from './inherited-answers.js';
 import type { ResumingSource, Resumption } from './resuming-source.js';
 import type { Bequest, RunJournal } from './run-journal.js';
 import type { RunLedger } from './run-ledger.js';
+
+/** However long a host has been silent, it gets so long to answer the invitation. */
+const ANSWER_MS = 500;
 
 /**
  * Finds out what became of the tasks of earlier controllers, before this one hands out any: it reads what is stored,
@@ -19,12 +30,15 @@ export class Takeover implements Resumption, Bequest {
   readonly children: ArrayQueue<string> = new ArrayQueue();
   /** With the id of the host that runs each. */
   readonly running: Map<TaskName, string> = new Map();
+  /** Those of the run, before any host has joined this controller. */
+  readonly versions: Set<string>;
   pulled: number;
   enqueued = 0;
   private readonly options: CheckedRun;
   private readonly journal: RunJournal;
   private readonly source: ResumingSource;
   private readonly timeOfDay: () => number;
+  private readonly done: () => void;
   private readonly answers: InheritedAnswers;
   private readonly reassembler = new Reassembler();
   private readonly awaited: Set<string>;
@@ -32,14 +46,23 @@ export class Takeover implements Resumption, Bequest {
   private isRead = false;
   private isDone = false;
 
-  constructor(options: CheckedRun, journal: RunJournal, source: ResumingSource, timeOfDay: () => number) {
+  /** @param done - called before the first task is passed on */
+  constructor(
+    options: CheckedRun,
+    journal: RunJournal,
+    source: ResumingSource,
+    timeOfDay: () => number,
+    done: () => void,
+  ) {
     const { ledger, pins } = journal;
     this.options = options;
     this.journal = journal;
     this.source = source;
     this.timeOfDay = timeOfDay;
+    this.done = done;
     this.ledger = ledger;
-    this.pulled = ledger.pulled;
+    this.pulled = ledger.input.count;
+    this.versions = new Set(ledger.versions);
     this.awaited = new Set(ledger.hosts);
     const born = (names: Iterable<TaskName>): void => {
       for (const name of names) {
@@ -68,7 +91,10 @@ export class Takeover implements Resumption, Bequest {
       const message = tryReadMessage<UpMessage>(bytes);
       this.journal.pins.moveTo(first);
       if (message?.type === 'left') this.awaited.delete(parseSessionId(packet.session).hostId);
-      else if (message && 'about' in message && message.about) this.answers.add(message, message.about, () => true);
+      else if (message && 'about' in message && message.about) {
+        this.expect(message.about.input);
+        this.answers.add(message, message.about, () => true);
+      }
     });
   }
 
@@ -87,13 +113,10 @@ export class Takeover implements Resumption, Bequest {
     this.advance();
   }
 
-  joined(hostId: string, inherited: readonly TaskName[]): void {
+  joined(hostId: string, { inherited, inputs }: Joined): void {
     this.awaited.delete(hostId);
-    for (const name of this.isDone ? [] : inherited) {
-      this.running.set(name, hostId);
-      // It may have been handed out after the last checkpoint.
-      if (typeof name === 'number') this.pulled = Math.max(this.pulled, name + 1);
-    }
+    for (const input of this.isDone ? [] : inputs) this.expect(input);
+    for (const name of this.isDone ? [] : inherited) this.running.set(name, hostId);
     this.advance();
   }
 
@@ -103,18 +126,26 @@ export class Takeover implements Resumption, Bequest {
     this.advance();
   }
 
-  /** Counts time in which hosts could have answered. */
-  waited(ms: number, isAlive: (hostId: string) => boolean): void {
-    const { key, ackWait, hostTimeout } = this.options;
+  /** Counts time in which hosts could have answered, on top of their `silence` before this controller led. */
+  waited(ms: number, silence: HostSilence, isAlive: (hostId: string) => boolean): void {
+    const { key, shared, ackWait, hostTimeout } = this.options;
     this.waitedMs += ms;
-    // A host that is taken for dead too soon repeats work. With keys it also breaks their rule.
-    if (this.isDone || this.waitedMs < (key ? ackWait : Math.min(ackWait, hostTimeout))) return;
+    if (this.isDone || this.waitedMs < ANSWER_MS) return;
+    // A host that is taken for dead too soon repeats work. It also breaks the rule of a key or a shared limit.
+    const leftMs = ((key ?? shared) ? ackWait : Math.min(ackWait, hostTimeout)) - this.waitedMs;
     for (const hostId of this.ledger.hosts) {
-      if (isAlive(hostId)) continue;
+      if (isAlive(hostId) || silence.msOf(hostId) < leftMs) continue;
       this.awaited.delete(hostId);
       this.ledger.hosts.delete(hostId);
     }
     this.advance();
+  }
+
+  /** Tasks may have been handed out after the last checkpoint. A longer fingerprint covers the shorter ones. */
+  private expect(input: Fingerprint | undefined): void {
+    if (!input || input.count <= this.pulled) return;
+    this.ledger.input = input;
+    this.pulled = input.count;
   }
 
   private advance(): void {
@@ -123,6 +154,7 @@ export class Takeover implements Resumption, Bequest {
     if (!this.isRead || this.awaited.size > 0 || ((this.options.key ?? this.options.shared) && this.running.size > 0))
       return;
     this.isDone = true;
-    this.source.start(this);
+    this.done();
+    this.source.start(this.ledger, this);
   }
 }

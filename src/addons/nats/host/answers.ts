@@ -33,13 +33,15 @@ export function spansOf(worker: HostWorker, leases: LeaseId | LeaseId[], count: 
 }
 
 /** Names tasks for a later controller. */
-export function aboutOf({ message }: Batch, position: number, count: number): About | undefined {
-  const { names, frame } = message;
+export function aboutOf({ message, slot }: Batch, position: number, count: number): About | undefined {
+  const { names, frame, input } = message;
   if (names === undefined) return undefined;
   const end = position + count;
   return {
     names: typeof names === 'number' ? names + position : names.slice(position, end),
     count,
+    host: slot.tenant.hostName,
+    input,
     attempts: frame.attempts?.slice(position, end),
   };
 }

@@ -1,12 +1,12 @@
 import { type SchedulerLike, Subject } from 'rxjs';
-import { createSpinWait, warn } from '#platform';
+import { warn } from '#platform';
 import type { LogLine } from '../../../base/contract/log-line.js';
 import type { MemberState } from '../../../base/contract/quorum.js';
 import type { SolverOffer } from '../../../base/contract/solver.js';
 import type { WorkerId } from '../../../base/contract/task.js';
 import { SpawnError, TeardownError } from '../../../base/errors/error-classes.js';
-import { defaultSerializers } from '../../../base/interop/threads-js-serializers.js';
 import { decodeError, restMsOf } from '../../../base/wire/decode-error.js';
+import type { SerializerOffer } from '../../../base/wire/serializer-sample.js';
 import { elapsedMs, type RunningLease } from '../../../base/wire/shared-lease-state.js';
 import type { EncodedError, UpFrame } from '../../../base/wire/worker-frames.js';
 import type { PrintedBy } from '../../../platform/platform-types.js';
@@ -30,14 +30,16 @@ import type { CheckedHost } from '../options/check-nats-options.js';
 import type { Joined } from '../protocol/messages.js';
 import { FailuresAtSignal } from './failures-at-signal.js';
 import { newHostWorker } from './host-model.js';
-import { LowLatencyHandoff, SPIN_MS } from './low-latency-handoff.js';
 import { TaskRelay } from './task-relay.js';
+import { workerVersion } from './worker-version.js';
 
 export interface HostCrewEvents {
   /** The first worker is ready, or the first after an outage. */
   ready(): void;
   /** An outage has begun. */
   out(error: SpawnError): void;
+  /** A worker has started with other code than those before it. */
+  versionChanged(): void;
   printed(line: LogLine, by: PrintedBy): void;
   changed(): void;
   failed(error: unknown): void;
@@ -47,8 +49,6 @@ export interface HostCrewEvents {
 export class HostCrew implements CrewEvents {
   readonly crew: Crew;
   readonly relay: TaskRelay;
-  /** Only for threads. The link to a process waits for single tasks by itself. */
-  readonly handoff: LowLatencyHandoff | undefined;
   readonly clock: SchedulerLike;
   readonly membership: PoolMembership = new PoolMembership();
   readonly logs$: Subject<LogLine> = new Subject();
@@ -59,7 +59,9 @@ export class HostCrew implements CrewEvents {
   /** No worker can be started at present. */
   isOut = false;
   offer: SolverOffer | undefined;
-  threadsJs: Joined['threadsJs'];
+  /** If its workers were started with different files, their versions with `+` between. */
+  version: string | undefined;
+  values: Joined['values'] = {};
   private readonly options: CheckedHost;
   private readonly events: HostCrewEvents;
   private readonly observers: ObserverHub;
@@ -68,22 +70,19 @@ export class HostCrew implements CrewEvents {
   constructor(options: CheckedHost, events: HostCrewEvents) {
     this.options = options;
     this.events = events;
+    this.version = options.version;
     const config = { ...options, name: `rearguard ${options.name}` };
     const clock = clockOf(options.worker);
-    // The controller applies the serializers of threads.js: what they make could not travel.
-    const open = openLinks(options.worker, { ...config, serializers: defaultSerializers });
+    const open = openLinks(options.worker, config);
     const hasWindows = (): boolean => this.offer === 'batch';
     this.clock = clock;
     this.observers = new ObserverHub(() => clock.now());
     this.crew = createCrew(config, windowLinks(open, hasWindows), clock, this);
-    const spinWait = options.worker.kind !== 'inline' && options.isolation !== 'process' && createSpinWait(SPIN_MS);
-    this.handoff = spinWait ? new LowLatencyHandoff(this.crew, spinWait) : undefined;
     this.relay = new TaskRelay({
       ...options,
       clock,
       crew: this.crew,
       logs: open.logs,
-      handoff: this.handoff,
       hasWindows,
     });
     const next = (line: LogLine, by: PrintedBy): void => {
@@ -108,6 +107,7 @@ export class HostCrew implements CrewEvents {
 
   joined(id: WorkerId): void {
     this.membership.workerJoined(id);
+    if (!this.isReady) this.version = this.options.version ?? workerVersion(this.options.worker);
   }
 
   startCancelled(id: WorkerId): void {
@@ -119,11 +119,11 @@ export class HostCrew implements CrewEvents {
     this.membership.workerIs(id, state);
   }
 
-  offered(offer: SolverOffer | undefined, isThreadsJs?: boolean): void {
+  offered(offer: SolverOffer | undefined, { sample, isThreadsJs }: SerializerOffer): void {
     if (this.isReady) return;
     this.isReady = true;
     this.offer = offer;
-    if (isThreadsJs) this.threadsJs = { spread: this.options.spread };
+    this.values = { sample, isThreadsJs, spread: this.options.spread };
     this.events.ready();
   }
 
@@ -131,9 +131,22 @@ export class HostCrew implements CrewEvents {
     this.answers.receive(id, frame);
   }
 
+  /** Each worker reads the files anew. */
+  private checkVersion(): void {
+    const { version: given, worker } = this.options;
+    const now = given ?? workerVersion(worker);
+    if (now === undefined || this.version?.split('+').includes(now) || now === this.version) return;
+    this.version = `${this.version ?? 'unknown'}+${now}`;
+    warn(
+      `the worker file has changed under this host, whose workers now have the versions ${this.version}: restart it`,
+    );
+    this.events.versionChanged();
+  }
+
   private take(id: WorkerId, frame: UpFrame, isInterrupted: boolean): void {
     const { relay, counts } = this;
     const worker = relay.scheduler.workers.get(id);
+    if (frame.type === 'ready') this.checkVersion();
     if (frame.type === 'ready') relay.scheduler.workers.set(id, newHostWorker(id, this.options.recycle.afterTasks));
     else if (frame.type === 'stopped' && frame.error)
       this.events.failed(new TeardownError(`worker ${id} failed in teardown`, { cause: decodeError(frame.error) }));

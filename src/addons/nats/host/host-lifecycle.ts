@@ -11,10 +11,11 @@ import type { PrintedBy } from '../../../platform/platform-types.js';
 import { type Ending, statusStream } from '../../../pool/extension.js';
 import { RunDeletedError } from '../nats-errors.js';
 import type { CheckedHost } from '../options/check-nats-options.js';
+import { Mailbox } from '../protocol/mailbox.js';
 import { type ControllerNotice, type HostNotice, INHERITED, type Parting, type Terms } from '../protocol/messages.js';
 import { type Packet, packetListener, writeNotice } from '../protocol/packet.js';
 import { silenceAfterOutage } from '../protocol/server-outages.js';
-import { allControllers, allHosts, oneHost, sessionId, streamOfRun } from '../protocol/subjects.js';
+import { allControllers, allHosts, oneHost, requestsTo, sessionId, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { versionWarning } from '../protocol/version-warning.js';
 import { BroadcastHistory } from './broadcast-history.js';
@@ -42,6 +43,8 @@ export class HostLifecycle implements WorkerHost {
   private readonly disconnect: (done: () => void) => void;
   private readonly timers: Timers;
   private watch: DeletedRunDetector | undefined;
+  /** Open while it has sessions, so that an idle host has no timer. */
+  private mailbox: Mailbox | undefined;
   private broker: Broker | undefined;
   private serial = 0;
   private stage: 'open' | 'leaving' | 'disconnecting' | 'gone' = 'open';
@@ -59,6 +62,10 @@ export class HostLifecycle implements WorkerHost {
       printed: (line, by) => this.forward(line, by),
       ready: () => this.announce(),
       out: (error) => this.standAside(error),
+      // It joins again at the next invitation, with its new version.
+      versionChanged: () => {
+        for (const session of [...this.sessions.values()]) session.leave();
+      },
       changed: () => this.update(),
       failed: (error) => this.fail(error),
     });
@@ -130,11 +137,7 @@ export class HostLifecycle implements WorkerHost {
 
   private listen(broker: Broker): void {
     const { name } = this.options;
-    const listener = packetListener<ControllerNotice>(
-      (notice) => this.noticed(notice),
-      (packet) => this.received(packet),
-      versionWarning(name),
-    );
+    const listener = packetListener<ControllerNotice>((notice) => this.noticed(notice), versionWarning(name));
     this.broker = broker;
     broker.subscribe(allHosts(name), listener);
     broker.subscribe(oneHost(name, this.hostId), listener);
@@ -153,12 +156,11 @@ export class HostLifecycle implements WorkerHost {
     if (this.hasWorkers) this.broker?.publish(allControllers(this.options.name), notice);
   }
 
-  private received(packet: Packet): void {
+  private received(packet: Packet, position: number): void {
     const session = this.sessions.get(packet.session);
     if (!session) return;
-    if (packet.kind === 'messages') this.crew.handoff?.arriving();
     session.silentMs = 0;
-    session.channel.receive(packet);
+    session.channel.receive(packet, position);
     this.crew.update();
   }
 
@@ -172,8 +174,8 @@ export class HostLifecycle implements WorkerHost {
     // A controller that was replaced has no say.
     if ((ofRun?.terms.run?.epoch ?? 0) > (terms.run?.epoch ?? 0)) return;
     if (notice.type === 'part') {
-      this.broadcasts.forget(terms.controller);
-      return this.parted(own ?? ofRun, notice.parting);
+      if (own && notice.parting.how === 'over') return own.endSoon();
+      return this.parted(terms, own ?? ofRun, notice.parting);
     }
     this.watchRun();
     if (own) own.silentMs = 0;
@@ -196,23 +198,29 @@ export class HostLifecycle implements WorkerHost {
       closed: () => {
         if (!sessions.delete(id)) return;
         this.broadcasts.forgetLater(terms.controller);
-        this.shareLimit();
+        if (sessions.size === 0) {
+          this.mailbox?.close();
+          this.mailbox = undefined;
+        }
         this.update();
       },
+      over: () => this.parted(terms, sessions.get(id), { how: 'over' }),
       failed: (error: unknown) => this.cutOff(error),
     };
     const session = new HostSession(host, id, terms, predecessor);
     sessions.set(id, session);
-    this.shareLimit();
+    // A controller invites only when the stream exists.
+    this.mailbox ??= new Mailbox({
+      stream: requestsTo(host.broker, options.name, hostId),
+      clock: connector.clock,
+      receive: (packet, position) => this.received(packet, position),
+    });
     if (this.stage !== 'open' || crew.isOut) session.leave();
     crew.update();
   }
 
-  private shareLimit(): void {
-    for (const { channel } of this.sessions.values()) channel.shareAmong(this.sessions.size);
-  }
-
-  private parted(session: HostSession | undefined, parting: Parting): void {
+  private parted(terms: Terms, session: HostSession | undefined, parting: Parting): void {
+    this.broadcasts.forget(terms.controller);
     if (parting.how === 'kept') return session?.notify({ type: 'parted', session: session.id });
     session?.drop('the controller has ended its work');
     const error = parting.how === 'deleted' ? new RunDeletedError(parting.message) : undefined;

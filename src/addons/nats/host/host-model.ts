@@ -6,6 +6,7 @@ import type { BatchMessage, TaskName, Terms, UpMessage } from '../protocol/messa
 /** A controller, as the scheduler of a host sees it. */
 export interface Tenant {
   readonly terms: Terms;
+  readonly hostName: string;
   /** Its slots that have tasks. */
   readonly active: SmallSet<Slot>;
   /** Those of them that wait for a worker, the oldest first. */

@@ -18,7 +18,7 @@ import {
   type UpMessage,
 } from '../protocol/messages.js';
 import { serverCheck } from '../protocol/server-outages.js';
-import { oneController, streamOfRun } from '../protocol/subjects.js';
+import { oneController, repliesTo, streamOfRun } from '../protocol/subjects.js';
 import { Timers } from '../protocol/timers.js';
 import { aboutOf } from './answers.js';
 import type { BroadcastHistory } from './broadcast-history.js';
@@ -52,6 +52,8 @@ export interface SessionHost {
   details(): HostDetails;
   /** The session has closed. */
   closed(session: HostSession): void;
+  /** The controller needs nothing more. */
+  over(): void;
   failed(error: unknown): void;
 }
 
@@ -72,13 +74,14 @@ export class HostSession implements Tenant {
   private readonly host: SessionHost;
   private readonly slots = new Map<WorkerId, Slot>();
   private readonly timers: Timers;
-  private readonly stream: BrokerStream | undefined;
+  private readonly stream: BrokerStream;
   /** The session of the controller before, until all its answers are stored. */
   private predecessor: HostSession | undefined;
   private lastFault: StreamFault['kind'] | undefined;
   private unreadable: Unreadable | undefined;
   private toldRoom: number;
   private families = 0;
+  private isEnding = false;
   private readonly beatSoon: () => void;
   private readonly hasServer: () => boolean;
 
@@ -91,27 +94,34 @@ export class HostSession implements Tenant {
     this.timers = new Timers(clock);
     this.beatSoon = this.timers.throttled(NEWS_MS, () => this.beat());
     this.hasServer = serverCheck(broker);
-    this.stream = terms.run && streamOfRun(broker, pool, terms.run.name, 'results');
+    this.stream = terms.run
+      ? streamOfRun(broker, pool, terms.run.name, 'results')
+      : repliesTo(broker, pool, terms.controller);
     this.channel = new Channel({
       broker,
       clock,
       session: id,
-      subject: oneController(pool, terms.controller),
+      stream: this.stream,
       maxPacketBytes: terms.run?.maxPacketBytes,
       receive: (message) => this.receive(message),
       unreadable: (error) => this.cannotRead(error),
+      lost: () => this.drop('the server has lost a message of the controller'),
+      replied: (fault) => this.stored(fault),
     });
+    if (!terms.run) this.channel.keepAlive();
     if (terms.wantsLogs)
       this.logs = new LogForwarder(host.name, (line) => (terms.run ? this.notify(line) : this.channel.send(line)));
     const inherited = [...(predecessor?.active ?? [])];
-    const { offer, threadsJs, relay } = host.crew;
+    const { offer, version, values, relay } = host.crew;
     this.send({
       type: 'joined',
       name: host.name,
       details: host.details(),
       offer,
-      ...(threadsJs && { threadsJs }),
+      version,
+      values,
       inherited: inherited.flatMap(batchesOf).flatMap(bequeath),
+      inputs: inherited.flatMap(batchesOf).flatMap(({ message }) => message.input ?? []),
     });
     for (const slot of inherited) {
       slot.id = INHERITED;
@@ -122,6 +132,10 @@ export class HostSession implements Tenant {
     if (predecessor) predecessor.channel.whenConfirmed(() => this.open());
     else this.open();
     this.timers.every(terms.heartbeatMs, () => this.tick());
+  }
+
+  get hostName(): string {
+    return this.host.name;
   }
 
   /** Whether a later controller of the run can take over what this session has. */
@@ -155,7 +169,7 @@ export class HostSession implements Tenant {
   }
 
   /** Takes no more tasks, and gives back those that were not begun. With `why`, it aborts the others. */
-  leave(why?: string): void {
+  leave(why?: string, graceMs: number = this.terms.stopTimeout): void {
     const { relay } = this.host.crew;
     if (this.state === 'serving') {
       this.state = 'leaving';
@@ -163,16 +177,27 @@ export class HostSession implements Tenant {
     }
     for (const slot of [...this.active]) {
       if (why === undefined) relay.revoke(slot, Number.POSITIVE_INFINITY);
-      else relay.evict(slot, why, this.terms.stopTimeout);
+      else relay.evict(slot, why, graceMs);
     }
   }
 
   /** Aborts all tasks, and closes when they have ended. */
-  drop(why: string): void {
+  drop(why: string, graceMs?: number): void {
     this.state = 'dropped';
     this.closeChannels();
-    this.leave(why);
+    this.leave(why, graceMs);
     this.host.crew.update();
+  }
+
+  /** The controller has said that it is over. Its last aborts and broadcasts may still be in the stream. */
+  endSoon(): void {
+    if (this.isEnding) return;
+    this.isEnding = true;
+    let { received } = this.channel;
+    this.timers.every(this.terms.heartbeatMs, () => {
+      if (this.channel.received === received) this.host.over();
+      ({ received } = this.channel);
+    });
   }
 
   /** Call this when tasks of any session have come or gone. */
@@ -211,13 +236,12 @@ export class HostSession implements Tenant {
   private open(): void {
     this.predecessor?.closeChannels();
     this.predecessor = undefined;
-    if (this.stream) this.channel.openInto(this.stream, (fault) => this.stored(fault));
-    else this.channel.open();
+    this.channel.open();
   }
 
   private stored(fault: StreamFault | undefined): void {
     if (fault?.kind === 'refused')
-      this.host.failed(new ConnectionError(`results cannot be stored in ${this.stream?.name}: ${fault.message}`));
+      this.host.failed(new ConnectionError(`results cannot be stored in ${this.stream.name}: ${fault.message}`));
     if (this.lastFault === 'full' || fault?.kind === 'full') this.beatSoon();
     this.lastFault = fault?.kind;
   }
@@ -225,6 +249,7 @@ export class HostSession implements Tenant {
   private receive(message: DownMessage): void {
     const { relay } = this.host.crew;
     if (message.type === 'broadcast') return this.host.broadcasts.receive(this.terms.controller, message);
+    if (message.type === 'over') return this.host.over();
     if (message.type === 'yield') {
       for (const slot of [...this.waiting].slice(-message.count)) relay.revoke(slot, Number.POSITIVE_INFINITY);
       return;
@@ -277,12 +302,12 @@ export class HostSession implements Tenant {
   private tick(): void {
     const { terms, stream } = this;
     this.beat();
-    this.logs?.renew(stream ? 0 : this.channel.backlog);
+    this.logs?.renew(terms.run ? 0 : this.channel.backlog);
     this.evictStalled();
     // No ping is needed while the controller is heard.
     if (this.silentMs === 0 || this.hasServer()) this.silentMs += terms.heartbeatMs;
     if (this.silentMs <= terms.ackWait || this.state === 'dropped') return;
-    if (!stream) return this.drop('the controller is gone');
+    if (!terms.run) return this.drop('the controller is gone', Math.min(terms.grace, terms.stopTimeout));
     // The answers wait in the stream for the next controller, unless this host has missed the end of the run.
     stream.info((...[fault]) => {
       if (fault?.kind === 'missing') this.drop('the run is over');

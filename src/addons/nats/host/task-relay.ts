@@ -34,7 +34,6 @@ import {
   type Slot,
   timeoutAt,
 } from './host-model.js';
-import type { LowLatencyHandoff } from './low-latency-handoff.js';
 import { SlotScheduler } from './slot-scheduler.js';
 import { timeLimits } from './time-limits.js';
 
@@ -48,7 +47,6 @@ export interface TaskRelayConfig {
   readonly slots: number;
   readonly grace: number;
   readonly logs: OpenLink['logs'];
-  readonly handoff: LowLatencyHandoff | undefined;
   hasWindows(): boolean;
 }
 
@@ -147,6 +145,8 @@ export class TaskRelay {
     const leases = this.config.crew.revokeUnstarted(worker.id, left);
     if (!leases) return undefined;
     for (const span of this.returned(worker, leases)) if (span.batch.slot === slot) left -= span.count;
+    // If the worker has begun the rest, it will not say so.
+    if (leases.isPart && leases.length === 0) endReturn(slot, true);
     return leases.isPart ? undefined : left;
   }
 
@@ -213,7 +213,7 @@ export class TaskRelay {
   }
 
   private start(batch: Batch, worker: HostWorker): void {
-    const { crew, clock, handoff, hasWindows } = this.config;
+    const { crew, clock, hasWindows } = this.config;
     const { frame, timeouts } = batch.message;
     const size = batch.open;
     const count = hasWindows() ? size : Math.min(size, worker.remainingTasks);
@@ -230,11 +230,9 @@ export class TaskRelay {
     this.reviewLater(batch.startedAt);
     if (timeouts) this.limits.arm(batch.startedAt + timeouts.shortest);
     if (count < size) this.giveBack({ batch, position: count, at: 0, count: size - count });
-    handoff?.started(size === 1 && worker.batches.length === 1 && this.scheduler.active.size === 1, clock.now());
   }
 
   private answered(worker: HostWorker, frame: OutcomesFrame, isInterrupted: boolean): void {
-    this.config.handoff?.answered(worker.id, worker.lastAnswerAt);
     const spans = spansOf(worker, frame.leases, frame.values.length, this.config.hasWindows());
     for (const span of isInterrupted && !frame.isFailedWindow ? spans.flatMap(singly) : spans) {
       const { batch, position, at } = span;
@@ -345,7 +343,7 @@ export class TaskRelay {
       slot.tenant.send({
         type: 'released',
         slot: INHERITED,
-        about: { names, count: names.length, attempts: undefined },
+        about: { names, count: names.length, attempts: undefined, host: slot.tenant.hostName, input: undefined },
       });
   }
 
@@ -369,7 +367,13 @@ const singly = ({ batch, position, at, count }: Span): Span[] =>
 
 const wholeOf = (batch: Batch): Span => ({ batch, position: 0, at: 0, count: batch.open });
 
-function endReturn({ id, tenant, state }: Slot): void {
+/** Tells the controller that no more tasks come back. With `isPart`, some still may. */
+function endReturn({ id, tenant, state }: Slot, isPart?: true): void {
   if (state === 'open')
-    tenant.send({ type: 'frame', slot: id, frame: { type: 'returned', leases: [] }, about: undefined });
+    tenant.send({
+      type: 'frame',
+      slot: id,
+      frame: { type: 'returned', leases: [], ...(isPart && { isPart }) },
+      about: undefined,
+    });
 }

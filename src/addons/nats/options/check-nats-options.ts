@@ -37,6 +37,7 @@ export type CheckedController = CheckedPoolOptions & {
   readonly connection: NatsConnect;
   readonly ackWait: number;
   readonly hostTimeout: number;
+  readonly version: string | undefined;
   readonly shared: CheckedShared | undefined;
 };
 
@@ -52,7 +53,9 @@ interface RunOptions {
 }
 
 /** `NatsPoolOptions` after validation, with defaults applied. */
-export type CheckedRun = CheckedController & CheckedSolveOptions<unknown, unknown> & RunOptions;
+export type CheckedRun = CheckedController &
+  CheckedSolveOptions<unknown, unknown> &
+  RunOptions & { readonly isNamed: boolean };
 
 /** `ServeWorkersOptions` after validation, with defaults applied. */
 export type CheckedHost = CheckedPoolOptions & {
@@ -60,18 +63,19 @@ export type CheckedHost = CheckedPoolOptions & {
   readonly run: string | undefined;
   readonly worker: CheckedWorker;
   readonly host: string | undefined;
+  readonly version: string | undefined;
   readonly labels: readonly string[];
   readonly slots: number;
 };
 
 const MIN_TIMEOUT_MS = 500;
 /** Checks a timeout for missing signs of life. These are sent every sixth of it, so a shorter timeout could not be kept reliably. */
-const silenceTimeout: Rule<number> = need(
+export const silenceTimeout: Rule<number> = need(
   `a number of milliseconds from ${MIN_TIMEOUT_MS}, up to ${LONGEST_MS}`,
   (given) => typeof given === 'number' && given >= MIN_TIMEOUT_MS && given <= LONGEST_MS,
 );
 
-const connection: Rule<NatsConnect> = (given, option) => {
+export const connection: Rule<NatsConnect> = (given, option) => {
   if (typeof given === 'string' && given !== '') return given;
   if (isRecord(given)) return given;
   const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
@@ -80,11 +84,16 @@ const connection: Rule<NatsConnect> = (given, option) => {
     : refusal(option, given, what);
 };
 
-const identifier: Rule<string> = (given, option) => {
+export const identifier: Rule<string> = (given, option) => {
   if (typeof given === 'string' && /^[A-Za-z0-9-]{1,64}$/.test(given)) return given;
   if (given === undefined) throw new OptionError(option, given, `${option} is missing: give the pool a name`);
   throw refusal(option, given, 'a name of letters, digits and "-", up to 64');
 };
+
+const version: Rule<string> = need(
+  'a text of 1 to 128 characters, such as "1.4.0"',
+  (given: unknown) => typeof given === 'string' && given.length > 0 && given.length <= 128,
+);
 
 const labels: Rule<string[]> = (given, option) => {
   if (!Array.isArray(given)) throw refusal(option, given, 'an array of labels, such as ["gpu"]');
@@ -92,7 +101,9 @@ const labels: Rule<string[]> = (given, option) => {
 };
 
 function controllerRules() {
-  const { batch, checkClones, grace, policies, queueBytes, rate, stopTimeout, window } = poolRules({ size: 1 });
+  const { batch, checkClones, grace, policies, queueBytes, rate, serializer, stopTimeout, window } = poolRules({
+    size: 1,
+  });
   return {
     connection,
     name: identifier,
@@ -100,8 +111,9 @@ function controllerRules() {
     logs: or(oneOf('capture', 'ignore'), 'ignore' as const),
     ackWait: or(silenceTimeout, 10_000),
     hostTimeout: or(silenceTimeout, 3_000),
+    version: or(version),
     shared: or(sharedRule()),
-    ...{ batch, checkClones, grace, policies, queueBytes, rate, stopTimeout, window },
+    ...{ batch, checkClones, grace, policies, queueBytes, rate, serializer, stopTimeout, window },
   };
 }
 
@@ -120,8 +132,19 @@ const runRules = (): Rules<RunOptions> => ({
 });
 
 function hostRules(defaults: { size: number } = { size: 1 }, allowedProtocols: readonly string[] = []) {
-  const { batch, grace, queueBytes, queueCapacity, rate, policies, window, spareWorkers, outageTimeout, ...ofWorkers } =
-    poolRules(defaults);
+  const {
+    batch,
+    grace,
+    queueBytes,
+    queueCapacity,
+    rate,
+    policies,
+    window,
+    spareWorkers,
+    outageTimeout,
+    serializer,
+    ...ofWorkers
+  } = poolRules(defaults);
   return {
     connection,
     ...ofWorkers,
@@ -129,6 +152,7 @@ function hostRules(defaults: { size: number } = { size: 1 }, allowedProtocols: r
     run: or(identifier),
     worker: (given: unknown) => checkWorker<unknown, unknown>(given, allowedProtocols),
     host: or(identifier),
+    version: or(version),
     labels: or(labels, []),
     slots: or(whole(1)),
   };
@@ -177,7 +201,8 @@ export function checkNatsPool(given: NatsPoolOptions<unknown, unknown>): Checked
     throw refusal('shared.ids', true, 'left out of a run, which stores its own results: give it to openNatsPool');
   const { batch = checked.chunk, resultCapacity = Math.max(checked.resultCapacity, checked.queueCapacity) } =
     asGiven(given);
-  return fitToWindows(checked, checkCombination({ ...checked, batch, resultCapacity }), given);
+  const fitted = fitToWindows(checked, checkCombination({ ...checked, batch, resultCapacity }), given);
+  return { ...fitted, isNamed: given.run !== undefined };
 }
 
 /** Like `checkNatsPool`, for `openNatsPool`. */

@@ -7,7 +7,7 @@ import type { SharedLimits } from './shared-limits.js';
 
 /**
  * How to reach the NATS server:
- * - an address, or several addresses of a cluster separated by commas: `nats://127.0.0.1:4222`;
+ * - an address, or several addresses of a cluster separated by commas: `nats://127.0.0.1:4222`. The first may have a login: `nats://user:password@…`;
  * - options for `connect` of `@nats-io/transport-node`: `servers`, `tls`, `authenticator`, `user`, `inboxPrefix` …;
  * - an open connection of your own. It stays open when the run is over. Set its `maxReconnectAttempts` to -1: by default the client gives up after ten attempts;
  * - in tests, what `inlineNats()` of `rearguard/testing` returns.
@@ -23,7 +23,7 @@ export type WhenLeft = 'cancel' | 'keep';
 export interface ControllerOptions<T = unknown>
   extends Pick<
     PoolOptions<T>,
-    'batch' | 'checkClones' | 'grace' | 'policies' | 'queueBytes' | 'rate' | 'stopTimeout' | 'window'
+    'batch' | 'checkClones' | 'grace' | 'policies' | 'queueBytes' | 'rate' | 'serializer' | 'stopTimeout' | 'window'
   > {
   /** The NATS server. */
   readonly connection: NatsConnect;
@@ -37,6 +37,8 @@ export interface ControllerOptions<T = unknown>
   readonly ackWait?: number | undefined;
   /** Milliseconds of silence after which `quorum$` and `status$` show a host as lost, and it gets no more tasks, from 500. It keeps its tasks until `ackWait`. Default 3,000. */
   readonly hostTimeout?: number | undefined;
+  /** Only hosts with this `version` get tasks, and each other one gives a warning. A stored run that another version has served is refused with an `OptionError`. Default: all hosts get tasks, with a warning if their versions differ. */
+  readonly version?: string | undefined;
   /** Limits for all controllers of the pool together: concurrency, rate, keys and ids. Default: none; `rate`, `perKey` and `id` count within one controller. */
   readonly shared?: SharedLimits | undefined;
 }
@@ -48,12 +50,12 @@ export interface OpenNatsPoolOptions<T = unknown>
 
 /** Options of `natsPool`: those of `workerPool`, without those of its workers. An option given as `undefined` means its default. */
 export interface NatsPoolOptions<T, R, P = R> extends ControllerOptions<T>, SolveOptions<T, R, P> {
-  /** Name of the run, with the same characters as `name`. A controller that is restarted with the same name continues the run, unless the run is over. Default `main`. */
+  /** Name of the run, with the same characters as `name`. A controller that is restarted with the same name continues the run, unless the run is over. One with other tasks never continues it, nor shares its end. Default `main`, with a warning when it continues a run or shares its end. */
   readonly run?: string | undefined;
   /**
    * The tasks, as in `workerPool`. To continue a run, the next controller makes them again, so the same number must always mean the same task.
    * A function `(from) => …` gets the number of the first task that is needed, counted from 0. An iterable, or a function without a parameter, is read from its start.
-   * Any other scheduler cannot continue a run.
+   * Any other scheduler cannot continue a run. Tasks that differ from those of the run are refused with an `OptionError`; with the option `id`, only their ids are compared.
    */
   readonly scheduler: Scheduler<T>;
   /** Maximum number of results that are under way or wait to be taken, a whole number from 1. It is lower if they would exceed `queueBytes`. Default: `queueCapacity`, at least 1,024 and twice the slots of the hosts. */
@@ -90,6 +92,7 @@ export interface ServeWorkersOptions<T = unknown, R = unknown, S = unknown>
     | 'window'
     | 'spareWorkers'
     | 'outageTimeout'
+    | 'serializer'
   > {
   /** The NATS server. */
   readonly connection: NatsConnect;
@@ -101,6 +104,8 @@ export interface ServeWorkersOptions<T = unknown, R = unknown, S = unknown>
   readonly worker: WorkerInput<T, R, S>;
   /** Name of this host in statuses and errors: up to 64 letters, digits and `-`. Default: the machine's name, the process id and a random suffix. */
   readonly host?: string | undefined;
+  /** Version of the worker, such as a release or a commit: 1 to 128 characters. Give it if packages, programs or `setupData` decide the results. Default: a hash of the worker file and of the files that it imports by a relative path; none for a function. */
+  readonly version?: string | undefined;
   /** What this host has, such as `['gpu']`. Tasks with the option `on` go only to hosts with that label. Other tasks go to any host. Default: none. */
   readonly labels?: readonly string[] | undefined;
   /** Maximum number of tasks, or of windows, that the host runs at a time, a whole number from 1. Default and upper limit: `size.max × concurrency`. */

@@ -8,10 +8,10 @@ import type { Limit } from '../shared/claim-table.js';
  * A controller without the option is neither limited nor counted.
  *
  * **Backpressure** Tasks wait in their queues, and controllers are served in the order in which they asked. A task
- * that is limited travels alone, after a round trip to the stream `RG_<name>_CLAIMS`.
+ * that is limited travels alone, after a write to the key-value bucket `RG_<name>_LIMITS`.
  *
- * **Cancellation** A task counts until its worker has given it up. What a dead controller held is free after at most
- * `2 × ackWait + stopTimeout`.
+ * **Cancellation** A task counts until its worker has given it up. What a dead controller held is free at most 4 s
+ * after `ackWait + grace`: by default within 14 s.
  */
 export interface SharedLimits {
   /** Maximum number of attempts, or of windows, at a time: a whole number from 1. Default `Infinity`. */
@@ -28,7 +28,7 @@ export interface SharedLimits {
    * `openNatsPool`, and not with `window`. Default false: ids count within one controller.
    */
   readonly ids?: boolean | undefined;
-  /** Number of servers in the cluster that keep a copy of the stream: 1, 3 or 5. The first controller decides. Default 1. */
+  /** Number of servers in the cluster that keep a copy of the buckets: 1, 3 or 5. The first controller decides. Default 1. */
   readonly replicas?: number | undefined;
 }
 

@@ -3,6 +3,7 @@ import type { LogLine } from '../../../base/contract/log-line.js';
 import type { HostDetails } from '../../../base/contract/pool-status.js';
 import type { SolverOffer } from '../../../base/contract/solver.js';
 import type { LeaseId, WorkerId } from '../../../base/contract/task.js';
+import type { SerializerOffer } from '../../../base/wire/serializer-sample.js';
 import type { DownFrame, EncodedError, TasksFrame, UpFrame } from '../../../base/wire/worker-frames.js';
 import type { Loss } from '../../../pool/extension.js';
 
@@ -15,6 +16,13 @@ export type TaskNames = number | readonly TaskName[];
 /** Reads a list that may be given by the first of its consecutive numbers. */
 export const itemAt = <V>(list: number | readonly V[], at: number): V | number =>
   typeof list === 'number' ? list + at : (list[at] as V);
+
+/** Tells the first `count` tasks of a scheduler from other tasks: the sum of their hashes, and the hash of the last one. */
+export interface Fingerprint {
+  readonly count: number;
+  readonly sum: number;
+  readonly last: number;
+}
 
 /** What a host must know to serve a controller. */
 export interface Terms {
@@ -86,7 +94,7 @@ export interface Heartbeat {
   readonly session: string;
   /** Slots that other controllers leave to this one. */
   readonly room: number;
-  /** Number of its packets that have arrived, or are stored. */
+  /** Number of its packets that are stored. */
   readonly confirmed: number;
   /** Set if its last try to store a packet has failed. */
   readonly storeFault: StreamFault['kind'] | undefined;
@@ -108,6 +116,8 @@ export interface BatchMessage {
   readonly hasKeys: boolean;
   /** Only in a stored run. */
   readonly names: TaskNames | undefined;
+  /** Likewise. It comes back with the answers, which may be ahead of the last checkpoint. */
+  readonly input: Fingerprint | undefined;
   /** The tasks may be begun only once, so the host stores that it has them before it begins. */
   readonly isOnce: boolean;
   /** A task keeps its worker while it waits for credit, even if others need it. */
@@ -127,6 +137,8 @@ export type DownMessage =
   | { readonly type: 'yield'; readonly count: number }
   /** A worker of the host is sick, and is to be replaced. */
   | { readonly type: 'recycle'; readonly worker: WorkerId }
+  /** Its last message. The notice `part` may overtake it. */
+  | { readonly type: 'over' }
   /** Nothing more will come for a slot that was lost. */
   | { readonly type: 'forget'; readonly slot: WorkerId };
 
@@ -134,6 +146,8 @@ export type DownMessage =
 export interface About {
   readonly names: TaskNames;
   readonly count: number;
+  readonly host: string;
+  readonly input: Fingerprint | undefined;
   /** Undefined if all are 1. */
   readonly attempts: readonly number[] | undefined;
   /** For several results of one task: how many came before them, in all attempts. For outcomes: how many each task in `ended` has. */
@@ -165,10 +179,14 @@ export interface Joined {
   readonly name: string;
   readonly details: HostDetails;
   readonly offer: SolverOffer | undefined;
-  /** Set if its workers call `expose` of threads.js. The controller applies the serializers then. */
-  readonly threadsJs?: { readonly spread: boolean | undefined } | undefined;
+  /** Of its worker file, if that is known. */
+  readonly version: string | undefined;
+  /** A host passes values on as they are encoded. With `isThreadsJs`, the controller must know the option `spread`. */
+  readonly values: SerializerOffer & { readonly spread?: boolean | undefined };
   /** Tasks that it still has from earlier controllers of the run. All that it answered to them is stored. */
   readonly inherited: readonly TaskName[];
+  /** What the batches of these tasks came with. */
+  readonly inputs: readonly Fingerprint[];
 }
 
 /** The worker that ran the tasks of a slot is gone, and the slot with it. */

@@ -1,18 +1,16 @@
 import { Buffer } from 'node:buffer';
-import { bufferOf, type Parts } from './byte-parts.js';
-import { encode } from './codec.js';
+import { bufferOf, encode } from './codec.js';
 import { tryReadMessage } from './message-codec.js';
 
 /** The first byte of every packet. It changes with the protocol, so that other versions do not misread each other. */
-const VERSION = 3;
+const VERSION = 5;
 
 /**
  * - `notice`: one value, outside any session.
  * - `messages`: whole messages, each after its length.
  * - `piece`: a part of one large message.
- * - `probe`: says how many packets were sent; the answer is `ack`, or `gap` if some are missing.
  */
-const KINDS = ['notice', 'messages', 'piece', 'probe', 'ack', 'gap'] as const;
+const KINDS = ['notice', 'messages', 'piece'] as const;
 
 /** One message of the broker. */
 export interface Packet {
@@ -20,23 +18,19 @@ export interface Packet {
   readonly session: string;
   /** Position among the packets of the sender in this session, from 0. */
   readonly sequence: number;
-  /** Number of packets that the sender has received. */
-  readonly ack: number;
-  /** Position of a piece, from 0. In a probe and its gap: how often the prober has sent packets again. */
+  /** Position of a piece, from 0. */
   readonly index: number;
-  /** Number of pieces. In an ack or a gap: the bytes that its receiver may have under way. */
+  /** Number of pieces. */
   readonly count: number;
   readonly body: Uint8Array;
-  /** Header and body. */
-  readonly bytes: Uint8Array;
 }
 
-const [KIND, SEQUENCE, ACK, INDEX, COUNT, SESSION_LENGTH, SESSION] = [1, 2, 10, 18, 22, 26, 27];
+const [KIND, SEQUENCE, INDEX, COUNT, SESSION_LENGTH, SESSION] = [1, 2, 10, 14, 18, 19];
 export const LENGTH_BYTES = 4;
 export const MAX_HEADER_BYTES: number = SESSION + 255;
 
 export function writePacket(
-  { kind, session = '', sequence = 0, ack = 0, index = 0, count = 0 }: Partial<Packet> & Pick<Packet, 'kind'>,
+  { kind, session = '', sequence = 0, index = 0, count = 0 }: Partial<Packet> & Pick<Packet, 'kind'>,
   parts: readonly Uint8Array[] = [],
 ): Uint8Array {
   const prefix = kind === 'messages' ? LENGTH_BYTES : 0;
@@ -45,7 +39,6 @@ export function writePacket(
   bytes[0] = VERSION;
   bytes[KIND] = KINDS.indexOf(kind);
   bytes.writeDoubleLE(sequence, SEQUENCE);
-  bytes.writeDoubleLE(ack, ACK);
   bytes.writeUInt32LE(index, INDEX);
   bytes.writeUInt32LE(count, COUNT);
   bytes[SESSION_LENGTH] = session.length;
@@ -68,36 +61,32 @@ export function readPacket(message: Uint8Array): Packet | undefined {
     kind,
     session: bytes.toString('latin1', SESSION, end),
     sequence: bytes.readDoubleLE(SEQUENCE),
-    ack: bytes.readDoubleLE(ACK),
     index: bytes.readUInt32LE(INDEX),
     count: bytes.readUInt32LE(COUNT),
     body: bytes.subarray(end),
-    bytes,
   };
 }
 
 export const writeNotice = <N>(notice: N): Uint8Array => writePacket({ kind: 'notice' }, [encode(notice)]);
 
-/** Returns a listener for a subject, which sorts what arrives into notices and packets of sessions. */
-export function packetListener<N>(
-  noticed: (notice: N) => void,
-  received?: (packet: Packet) => void,
-  unreadable?: () => void,
-): (bytes: Uint8Array) => void {
+/** Returns a listener for a subject on which notices come. */
+export function packetListener<N>(noticed: (notice: N) => void, unreadable?: () => void): (bytes: Uint8Array) => void {
   return (bytes) => {
     const packet = readPacket(bytes);
-    if (!packet) return unreadable?.();
-    if (packet.kind !== 'notice') return received?.(packet);
-    const notice = tryReadMessage<N>([packet.body]);
+    const notice = packet?.kind === 'notice' && tryReadMessage<N>(packet.body);
     if (notice) noticed(notice);
     else unreadable?.();
   };
 }
 
-/** Takes a message, and the position of its first packet in the stream that it came from. */
-export type TakeMessage = (parts: Parts, position: number) => void;
+/** Cuts a message into pieces of at most `size` bytes. */
+export const piecesOf = (bytes: Uint8Array, size: number): Uint8Array[] =>
+  Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size));
 
-/** Turns packets into messages. Pieces may come in any order. */
+/** Takes a message, and the position of its first packet in the stream that it came from. */
+export type TakeMessage = (bytes: Uint8Array, position: number) => void;
+
+/** Turns packets into messages. Those of several sessions may be mixed. */
 export class Reassembler {
   private readonly incomplete = new Map<string, { readonly pieces: Map<number, Uint8Array>; position: number }>();
 
@@ -112,18 +101,14 @@ export class Reassembler {
       for (let at = 0; at < bytes.length; ) {
         const start = at + LENGTH_BYTES;
         at = start + bytes.readUInt32LE(at);
-        take([bytes.subarray(start, at)], position);
+        take(bytes.subarray(start, at), position);
       }
       return;
     }
     const key = `${session} ${sequence - index}`;
     const message = this.incomplete.get(key) ?? { pieces: new Map(), position };
-    message.position = Math.min(message.position, position);
     if (message.pieces.set(index, body).size < count) return void this.incomplete.set(key, message);
     this.incomplete.delete(key);
-    take(
-      Array.from({ length: count }, (_, at) => message.pieces.get(at) as Uint8Array),
-      message.position,
-    );
+    take(Buffer.concat([...message.pieces.values()]), message.position);
   }
 }

@@ -13,8 +13,8 @@ export function warnOfShortAckWait(ackWait: number): void {
   );
 }
 
-/** Where the silence of the other side begins after a reconnection, so that a short `ackWait` leaves it time, too. */
-export const silenceAfterOutage = (ackWait: number): number => Math.min(0, ackWait - RECONNECT_MS);
+/** What counts of the silence of the other side after an outage. It has time to come back, even with a short `ackWait`. */
+export const silenceAfterOutage = (ackWait: number, silentMs = 0): number => Math.min(silentMs, ackWait - RECONNECT_MS);
 
 /**
  * Returns a function that says whether the server has answered since its last call. Only then does the silence of the

@@ -8,6 +8,14 @@ export const oneHost = (pool: string, id: string): string => `rg.${pool}.host.${
 export const allControllers = (pool: string): string => `rg.${pool}.controllers`;
 export const oneController = (pool: string, id: string): string => `rg.${pool}.controller.${id}`;
 
+/** What controllers send to one host. */
+export const requestsTo = (broker: Broker, pool: string, hostId: string): BrokerStream =>
+  broker.stream(`RG_${pool}_REQUESTS`, `rg.${pool}.requests.${hostId}`, `rg.${pool}.requests.*`);
+
+/** What hosts send to one controller that has no stored run. */
+export const repliesTo = (broker: Broker, pool: string, controller: string): BrokerStream =>
+  broker.stream(`RG_${pool}_REPLIES`, `rg.${pool}.replies.${controller}`, `rg.${pool}.replies.*`);
+
 /** Where controllers tell the leader of a run that they wait for it. */
 export const standbys = (pool: string, run: string): string => `rg.${pool}.standby.${run}`;
 
@@ -15,9 +23,8 @@ export const standbys = (pool: string, run: string): string => `rg.${pool}.stand
 export const streamOfRun = (broker: Broker, pool: string, run: string, kind: 'results' | 'state'): BrokerStream =>
   broker.stream(`RG_${pool}_${run}_${kind.toUpperCase()}`, `rg.${pool}.${kind}.${run}`);
 
-/** Where the controllers of a pool line up for the limits and ids that they share. */
-export const streamOfClaims = (broker: Broker, pool: string): BrokerStream =>
-  broker.stream(`RG_${pool}_CLAIMS`, `rg.${pool}.claims`);
+/** Where controllers tell each other what they have written to the bucket of their shared limits. */
+export const limitChanges = (pool: string): string => `rg.${pool}.limits`;
 
 /** A session is one controller with one host, until either gives the other up. */
 export interface SessionName {

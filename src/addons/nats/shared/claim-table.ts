@@ -1,5 +1,19 @@
-import { Heap } from '../../../base/collections/heap.js';
+import { Buffer } from 'node:buffer';
 import type { Rate } from '../../../base/contract/pool-options.js';
+
+/** Beyond so many, the usages of a resource that end at about the same time become one. */
+const MAX_USAGES = 64;
+
+export interface Limit {
+  readonly concurrency: number;
+  readonly rate?: Rate | undefined;
+}
+
+/** Where the pieces of the outcome of an id are stored. */
+export interface Answer {
+  readonly key: string;
+  readonly pieces: number;
+}
 
 /** A place in the line for a resource: the whole pool, a key or an id. */
 export interface Claim {
@@ -8,99 +22,54 @@ export interface Claim {
   /** Attempts that it may still count against the rate, and for how long. */
   readonly weight: number;
   readonly perMs: number;
-  /** Others end it if its owner has not repeated it for so long. */
+  /** Others end it if its owner has not changed `beat` for so long. */
   readonly leaseMs: number;
+  readonly beat: number;
   /** It was made only to get the outcome of another claim to an id. */
   readonly isPassive: boolean;
+  readonly answer?: Answer | undefined;
 }
 
-/** The attempts of a claim that count against a rate, until a time of day. */
-export interface Usage {
-  readonly id: string;
-  readonly resource: string;
-  readonly weight: number;
-  readonly until: number;
+/** Attempts that count against a rate, until a time of day. */
+export type Usage = readonly [resource: string, weight: number, until: number];
+
+/** The value of a key in the bucket. Claims are in the order in which they came. */
+export interface ClaimTable {
+  readonly claims: readonly Claim[];
+  readonly usages: readonly Usage[];
 }
 
-export interface Limit {
-  readonly concurrency: number;
-  readonly rate?: Rate | undefined;
+/** An empty table has no bytes, like a key that was deleted. */
+export const bytesOf = (table: ClaimTable): Uint8Array =>
+  Buffer.from(table.claims.length + table.usages.length > 0 ? JSON.stringify(table) : '');
+
+export const tableOf = (bytes: Uint8Array): ClaimTable =>
+  bytes.length > 0 ? JSON.parse(Buffer.from(bytes).toString()) : { claims: [], usages: [] };
+
+/** Counts attempts. A usage may end a little later than it has to, which keeps the value of a high rate small. */
+export function addUsage(usages: Usage[], { resource, perMs }: Claim, weight: number, until: number): void {
+  const slice = (time: number): number => Math.floor((time * MAX_USAGES) / perMs);
+  const earlier = usages.filter(([other]) => other === resource);
+  const near = earlier.length < MAX_USAGES ? undefined : earlier.find(([, , end]) => slice(end) === slice(until));
+  if (near) usages[usages.indexOf(near)] = [resource, near[1] + weight, Math.max(near[2], until)];
+  else usages.push([resource, weight, until]);
 }
 
-/**
- * The claims of all controllers, in the order of their stream. A claim is granted once those before it leave room, as
- * in Lamport's bakery algorithm. Its owner decides that alone, because no claim can get ahead of it any more.
- */
-export class ClaimTable {
-  readonly claims: Map<string, { claim: Claim; silentMs: number }> = new Map();
-  readonly usages: Map<string, Usage> = new Map();
-  /** Resources for which more claims may be granted. The reader empties it. */
-  readonly changed: Set<string> = new Set();
-  private readonly lines = new Map<string, Set<string>>();
-  private readonly used = new Map<string, number>();
-  private readonly byExpiry = new Heap<Usage>(
-    (a, b) => a.until < b.until,
-    () => undefined,
-  );
-
-  get nextExpiry(): number | undefined {
-    return this.byExpiry.peek()?.until;
+/** Returns the claims to these resources that are at the head of their line, and fit into its limit. */
+export function granted({ claims, usages }: ClaimTable, limits: Iterable<[string, Limit]>, now: number): Claim[] {
+  const rooms = new Map<string, { places: number; attempts: number }>();
+  for (const [resource, { concurrency, rate }] of limits)
+    rooms.set(resource, { places: concurrency, attempts: rate?.limit ?? Number.POSITIVE_INFINITY });
+  for (const [resource, weight, until] of usages) {
+    const room = rooms.get(resource);
+    if (room && until > now) room.attempts -= weight;
   }
-
-  lineOf(resource: string): ReadonlySet<string> {
-    return this.lines.get(resource) ?? new Set();
-  }
-
-  /** Adds a claim at the end of its line, or renews it in its place. */
-  add(claim: Claim): void {
-    const { id, resource } = claim;
-    if (!this.claims.has(id)) this.changed.add(resource);
-    this.claims.set(id, { claim, silentMs: 0 });
-    this.lines.set(resource, (this.lines.get(resource) ?? new Set<string>()).add(id));
-  }
-
-  use(usage: Usage): void {
-    const known = this.claims.get(usage.id);
-    if (known) known.claim = { ...known.claim, weight: 0 };
-    if (this.usages.has(usage.id)) return;
-    this.usages.set(usage.id, usage);
-    this.byExpiry.push(usage);
-    this.count(usage.resource, usage.weight);
-  }
-
-  end(id: string): void {
-    const resource = this.claims.get(id)?.claim.resource;
-    if (resource === undefined) return;
-    this.claims.delete(id);
-    this.lines.get(resource)?.delete(id);
-    if (this.lineOf(resource).size === 0) this.lines.delete(resource);
-    this.changed.add(resource);
-  }
-
-  expire(timeOfDay: number): void {
-    while (this.nextExpiry !== undefined && this.nextExpiry <= timeOfDay) {
-      const { id, resource, weight } = this.byExpiry.pop() as Usage;
-      this.usages.delete(id);
-      this.count(resource, -weight);
-    }
-  }
-
-  /** Returns the claims at the head of a line that fit into a limit. */
-  granted(resource: string, { concurrency, rate }: Limit): string[] {
-    const ids: string[] = [];
-    let attempts = this.used.get(resource) ?? 0;
-    for (const id of this.lineOf(resource)) {
-      attempts += this.claims.get(id)?.claim.weight ?? 0;
-      if (ids.length >= concurrency || (rate && attempts > rate.limit)) break;
-      ids.push(id);
-    }
-    return ids;
-  }
-
-  private count(resource: string, change: number): void {
-    const sum = (this.used.get(resource) ?? 0) + change;
-    if (sum > 0) this.used.set(resource, sum);
-    else this.used.delete(resource);
-    this.changed.add(resource);
-  }
+  return claims.filter(({ resource, weight }) => {
+    const room = rooms.get(resource);
+    if (room) room.attempts -= weight;
+    return room && room.places-- > 0 && room.attempts >= 0;
+  });
 }
+
+export const lineOf = ({ claims }: ClaimTable, resource: string): Claim[] =>
+  claims.filter((claim) => claim.resource === resource);

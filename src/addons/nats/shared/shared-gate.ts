@@ -15,12 +15,13 @@ import {
 } from '../../../pool/extension.js';
 import type { CheckedController } from '../options/check-nats-options.js';
 import type { CheckedShared } from '../options/shared-limits.js';
-import { type Permit, Permits } from './permits.js';
+import type { Permit } from './claim-shard.js';
+import { Permits } from './permits.js';
 import { isPortable, TaskPermits } from './task-permits.js';
 
 /** The resource of the limits for all tasks. */
 const POOL = 'pool';
-/** A ticket is kept for so many entries of the stream while tasks ask for their ids and keys. */
+/** A ticket is kept for so many writes while tasks ask for their ids and keys. */
 const SPARE_ROUNDS = 4;
 const LOCK = { concurrency: 1 };
 
@@ -65,10 +66,11 @@ export class SharedGate implements Policy {
       ...rest,
       pool: options.name,
       ackWait: options.ackWait,
-      stopTimeout: options.stopTimeout,
+      grace: Math.min(options.grace, options.stopTimeout),
       replicas: shared.replicas,
+      hasIds: shared.ids,
       limitOf: (resource) => (resource === POOL ? shared : resource.startsWith('key') ? shared.perKey : LOCK),
-      heard: (statement) => this.tasks.ids?.heard(statement),
+      heard: (claims) => this.tasks.ids?.heard(claims),
       decided: (permits) => this.wake(permits),
       ticked: () => {
         this.tasks.sweep(this.lacksTicket);

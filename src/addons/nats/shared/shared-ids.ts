@@ -1,28 +1,20 @@
-import { Buffer } from 'node:buffer';
-import { createHash } from 'node:crypto';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { SharedOutcome, Task } from '../../../base/contract/task.js';
+import { decodeWith, encodeWith, type Serializer } from '../../../base/serialization/serializer.js';
+import { canRead, type Sample, sampleOf } from '../../../base/wire/serializer-sample.js';
 import { type DuplicateQueue, Duplicates } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure, type Failure } from '../../journal/format/failure-codec.js';
-import { joined, piecesOf } from '../protocol/byte-parts.js';
 import { decode, encode } from '../protocol/codec.js';
-import { STATEMENT_BYTES } from './claim-log.js';
-import type { Statement } from './claim-replica.js';
-import { type Permit, type Permits, resourceOf } from './permits.js';
+import type { Permit } from './claim-shard.js';
+import type { Claim } from './claim-table.js';
+import { type Permits, resourceOf } from './permits.js';
 
-/** An outcome may take this share of the stream. */
-const MAX_SHARE = 1 / 16;
-
-type Outcome = { readonly value: unknown } | { readonly failure: Failure };
+type Outcome =
+  | { readonly value: unknown; readonly host: string | undefined; readonly sample: Sample }
+  | { readonly failure: Failure };
 
 /** Puts a parked leader back into its queue, and tells the plan the outcome of a task. */
 type Share = (leader: Task | undefined, task: Task, outcome: SharedOutcome) => void;
-
-interface Interest {
-  readonly permit: Permit;
-  /** What has arrived of the outcome. */
-  pieces: Uint8Array[];
-}
 
 /**
  * Finds duplicates among the tasks of all controllers. An id is a lock: its holder executes the task, and gives the
@@ -31,11 +23,13 @@ interface Interest {
 export class SharedIds extends Duplicates {
   private readonly permits: Permits;
   private readonly share: Share;
+  private readonly serializer: Serializer | undefined;
   /** By resource, which is also the id of the flight. */
-  private readonly interests = new Map<string, Interest>();
+  private readonly interests = new Map<string, Permit>();
 
-  constructor(permits: Permits, share: Share) {
+  constructor(permits: Permits, share: Share, serializer?: Serializer) {
     super();
+    this.serializer = serializer;
     this.permits = permits;
     this.share = share;
   }
@@ -46,13 +40,13 @@ export class SharedIds extends Duplicates {
   }
 
   permitOf(resource: string): Permit | undefined {
-    return this.interests.get(resource)?.permit;
+    return this.interests.get(resource);
   }
 
   ask(resource: string, isPassive = false): Permit {
-    const interest = this.interests.get(resource) ?? { permit: this.permits.ask(resource, 1, isPassive), pieces: [] };
-    this.interests.set(resource, interest);
-    return interest.permit;
+    const permit = this.permitOf(resource) ?? this.permits.ask(resource, 1, isPassive);
+    this.interests.set(resource, permit);
+    return permit;
   }
 
   release(resource: string): void {
@@ -64,7 +58,7 @@ export class SharedIds extends Duplicates {
   override add(task: Task, id: string, queue: DuplicateQueue): void {
     const resource = resourceOf('id', id);
     super.add(task, resource, queue);
-    if (this.permits.replica.table.lineOf(resource).size > 0) this.ask(resource, true);
+    if (this.permits.lineOf(resource).length > 0) this.ask(resource, true);
   }
 
   override settle(task: Task, outcome: SharedOutcome, children?: ReadonlySet<Task>): void {
@@ -81,23 +75,17 @@ export class SharedIds extends Duplicates {
     return super.cancel(task);
   }
 
-  /** Takes a statement of another controller. */
-  heard(statement: Statement): void {
-    if (statement.type === 'claim') {
+  heard(claims: readonly Claim[]): void {
+    for (const { id, resource, isPassive, answer } of claims) {
       // A task need not be next in its queue to get an outcome.
-      const { resource, isPassive } = statement.claim;
-      if (!isPassive && this.byId.has(resource)) this.ask(resource, true);
-      return;
-    }
-    if (statement.type !== 'outcome' && statement.type !== 'answer') return;
-    const interest = this.interests.get(statement.resource);
-    if (interest?.permit.state !== 'waiting') return;
-    if (statement.type === 'outcome') {
-      if (statement.at === 0) interest.pieces = [];
-      interest.pieces.push(statement.bytes);
-    } else if (statement.id === interest.permit.claim.id) {
-      const bytes = Buffer.concat(interest.pieces);
-      if (digestOf(bytes) === statement.digest) this.adopt(statement.resource, decode(bytes) as Outcome);
+      if (!isPassive && this.byId.has(resource) && !this.permits.owns(id)) this.ask(resource, true);
+      const permit = this.permitOf(resource);
+      if (!answer || permit?.claim.id !== id || permit.state !== 'waiting' || permit.inherited) continue;
+      permit.inherited = 'fetching';
+      this.permits.outcomes?.get(answer, (bytes) => {
+        if (bytes && this.permitOf(resource) === permit) this.adopt(resource, decode(bytes) as Outcome);
+        permit.inherited = 'lost';
+      });
     }
   }
 
@@ -105,32 +93,47 @@ export class SharedIds extends Duplicates {
     const flight = this.byId.get(resource);
     const [task] = flight?.members.keys() ?? [];
     if (!task) return;
-    if ('value' in outcome) return this.share(flight?.leader, task, { worker: 0, value: outcome.value });
+    if ('value' in outcome) {
+      const [value, isRead] = read(outcome.value, outcome.sample, this.serializer);
+      return isRead ? this.share(flight?.leader, task, { worker: 0, value, host: outcome.host }) : undefined;
+    }
     const history = decodeFailure({ ...outcome.failure, task: task.value });
     this.share(flight?.leader, task, { failed: { ...task, attempts: outcome.failure.attempts, history } });
   }
 
+  /** Keeps the lock until the outcome is stored for those that wait. */
   private publish(resource: string, outcome: SharedOutcome): void {
-    const { table, log } = this.permits.replica;
-    const waiting = [...table.lineOf(resource)].filter((id) => id !== this.permitOf(resource)?.claim.id);
-    const whole = waiting.length > 0 ? bytesOf(outcome) : undefined;
-    if (!whole || whole.length > log.maxBytes * MAX_SHARE) return;
-    for (const [at, bytes] of piecesOf([whole], log.entryBytes - STATEMENT_BYTES)
-      .map(joined)
-      .entries())
-      log.say({ type: 'outcome', resource, at, bytes });
-    const digest = digestOf(whole);
-    for (const id of waiting) log.say({ type: 'answer', id, resource, digest });
+    const { permits } = this;
+    const permit = this.permitOf(resource) as Permit;
+    const heirs = permits.lineOf(resource).flatMap(({ id }) => (permits.owns(id) ? [] : id));
+    const bytes = heirs.length > 0 ? bytesOf(outcome, this.serializer) : undefined;
+    if (!bytes) return;
+    this.interests.delete(resource);
+    permits.outcomes?.put(permit, bytes, (answer) => {
+      if (answer) permit.legacy = { answer, heirs };
+      permits.release(permit);
+    });
   }
 }
 
-/** Pieces may be missed, or be mixed with those of a holder that was taken for dead. */
-const digestOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('base64');
+/** A controller that cannot decode a result executes its own task. */
+function read(data: unknown, sample: Sample, serializer: Serializer | undefined): [value?: unknown, isRead?: true] {
+  try {
+    return canRead(serializer, sample, 'pool') ? [decodeWith(serializer, data), true] : [];
+  } catch {
+    return [];
+  }
+}
 
 /** Undefined if the outcome cannot travel. The others then execute their own tasks. */
-function bytesOf(outcome: SharedOutcome): Uint8Array | undefined {
+function bytesOf(outcome: SharedOutcome, serializer: Serializer | undefined): Uint8Array | undefined {
   try {
-    if ('value' in outcome) return encode({ value: outcome.value });
+    if ('value' in outcome)
+      return encode({
+        sample: sampleOf(serializer, 'pool'),
+        value: encodeWith(serializer, outcome.value),
+        host: outcome.host,
+      });
     const { history = [] } = outcome.failed;
     return encode({ failure: encodeFailure(undefined, history.at(-1) as FailedAttempt, history) });
   } catch {

@@ -1,7 +1,8 @@
 import type { SharedOutcome, Task } from '../../../base/contract/task.js';
 import { NO_KEY } from '../../../base/task-marks.js';
 import type { Dispatcher } from '../../../pool/extension.js';
-import { type Permit, type Permits, resourceOf } from './permits.js';
+import type { Permit } from './claim-shard.js';
+import { type Permits, resourceOf } from './permits.js';
 import { SharedIds } from './shared-ids.js';
 
 /** Whether a key means the same in every process. */
@@ -15,7 +16,7 @@ const isHeld = (permit: Permit | undefined): boolean => permit?.state === 'grant
  */
 export class TaskPermits {
   readonly ids: SharedIds | undefined;
-  /** Permits of parked tasks that the next entry of the stream may grant. */
+  /** Permits of parked tasks that the next write may grant. */
   readonly undecided: Set<Permit> = new Set();
   private readonly permits: Permits;
   private readonly dispatcher: Dispatcher;
@@ -36,7 +37,7 @@ export class TaskPermits {
         if (leader) this.cancel(leader);
         dispatcher.apply({ type: 'outcome-shared', task, outcome });
       });
-    this.ids = hasIds ? new SharedIds(permits, share) : undefined;
+    this.ids = hasIds ? new SharedIds(permits, share, dispatcher.serializer) : undefined;
   }
 
   /** Whether the next tasks of a feed may need any. */
@@ -56,7 +57,7 @@ export class TaskPermits {
     if (permit.state === 'asked') this.undecided.add(permit);
     this.parked.set(permit, task);
     this.awaited.set(task, permit);
-    // No entry will decide it, but the slot that it did not take must be offered again.
+    // No write will decide it, but the slot that it did not take must be offered again.
     if (permit.state !== 'asked') this.dispatcher.apply({ type: 'woken' });
   }
 

@@ -1,10 +1,11 @@
 import { Subscription } from 'rxjs';
-import type { Broker, BrokerClient, BrokerStream, Reply } from '../../../base/contract/broker.js';
+import type { Broker, BrokerBucket, BrokerClient, BrokerStream, Reply } from '../../../base/contract/broker.js';
 import { rxjsClock } from '../../../platform/clocks.js';
 import { soon } from '../../../pool/extension.js';
+import { BucketStore } from './bucket-store.js';
 import { DelayLine } from './delay-line.js';
 import type { Conditions, InlineMessage } from './inline-nats-options.js';
-import { type Answer, fault, type StreamStore } from './stream-store.js';
+import { type Answer, fault, type Position, type StoredBucket, type StreamStore } from './stream-store.js';
 
 /** How long a request waits for an answer that is lost. */
 const REQUEST_MS = 1_500;
@@ -68,7 +69,31 @@ export class InlineConnection implements Broker {
     return () => void this.listeners.delete(listener);
   }
 
-  stream(name: string): BrokerStream {
+  bucket(name: string): BrokerBucket {
+    const { store } = this.server;
+    const ask = <V>(serve: (bucket: StoredBucket) => Answer<V>, reply: Reply<V>): void =>
+      this.request(() => {
+        const bucket = store.buckets.get(name);
+        return bucket ? serve(bucket) : fault('unavailable', `no answer: bucket ${name} may be missing`);
+      }, reply);
+    return {
+      create: (limits, reply) => this.request(() => store.createBucket(name, new BucketStore(limits)), reply),
+      get: (key, reply) => ask((bucket) => [undefined, bucket.get(key)], reply),
+      delete: (key, reply) =>
+        ask<unknown>(
+          (bucket) => bucket.update(key, new Uint8Array(), bucket.get(key)?.revision ?? 0),
+          reply as Reply<unknown>,
+        ),
+      update: (key, bytes, revision, reply) => {
+        const sent = new Uint8Array(bytes);
+        const fits = sent.length <= this.maxMessageBytes;
+        ask((bucket) => (fits ? bucket.update(key, sent, revision) : fault('refused', 'message too large')), reply);
+      },
+    };
+  }
+
+  stream(name: string, subject: string, subjects?: string): BrokerStream {
+    const filter = subjects && subject;
     const { store } = this.server;
     return {
       name,
@@ -77,10 +102,13 @@ export class InlineConnection implements Broker {
       append: (bytes, after, reply) => {
         const sent = new Uint8Array(bytes);
         const fits = sent.length <= this.maxMessageBytes;
-        this.request(() => (fits ? store.append(name, sent, after) : fault('refused', 'message too large')), reply);
+        this.request(
+          () => (fits ? store.append(name, subject, sent, after) : fault('refused', 'message too large')),
+          reply,
+        );
       },
-      follow: (from, receive) => this.follow(name, from, receive),
-      purge: (before, reply) => this.request(() => store.purge(name, before), reply),
+      follow: (from, receive) => this.follow(name, filter, from, receive),
+      purge: (before, reply) => this.request(() => store.purge(name, filter, before), reply),
       delete: (reply) => this.request(() => store.delete(name), reply),
     };
   }
@@ -142,8 +170,9 @@ export class InlineConnection implements Broker {
   }
 
   private deliver(subject: string, bytes: Uint8Array): void {
+    const wildcard = `${subject.slice(0, subject.lastIndexOf('.'))}.*`;
     for (const listener of this.listeners) {
-      if (listener.subject !== subject) continue;
+      if (listener.subject !== subject && listener.subject !== wildcard) continue;
       this.send('from-server', () => this.listeners.has(listener) && listener.receive(bytes.slice()));
     }
   }
@@ -169,12 +198,18 @@ export class InlineConnection implements Broker {
     });
   }
 
-  private follow(name: string, from: number, receive: (sequence: number, bytes: Uint8Array) => void): () => void {
-    let next = from;
+  private follow(
+    name: string,
+    filter: string | undefined,
+    from: number,
+    receive: (sequence: number, bytes: Uint8Array) => void,
+  ): () => void {
+    let next: Position = { sequence: from };
     let reading = Subscription.EMPTY;
-    const arrive = (sequence: number, bytes: Uint8Array): void => {
-      if (sequence < next || !this.readers.has(start)) return;
-      next = sequence + 1;
+    const arrive = ({ sequence, created }: Position, bytes: Uint8Array): void => {
+      const isAnotherStream = filter && created !== next.created;
+      if ((sequence < next.sequence && !isAnotherStream) || !this.readers.has(start)) return;
+      next = { sequence: sequence + 1, created };
       receive(sequence, bytes.slice());
     };
     const start = (): void => {
@@ -183,12 +218,12 @@ export class InlineConnection implements Broker {
       reading = new Subscription();
       this.socket.whileOpen.add(reading);
       let hasGap = false;
-      const forward = (sequence: number, bytes: Uint8Array): void => {
-        if (hasGap || this.send('from-server', () => arrive(sequence, bytes))) return;
+      const forward = (at: Position, bytes: Uint8Array): void => {
+        if (hasGap || this.send('from-server', () => arrive(at, bytes))) return;
         hasGap = true;
         reading.add(rxjsClock.schedule(start, GAP_MS));
       };
-      reading.add(this.server.store.read(name, next, forward));
+      reading.add(this.server.store.read(name, filter, next, forward));
     };
     this.readers.add(start);
     start();

@@ -1,0 +1,96 @@
+import { once } from 'node:events';
+import process from 'node:process';
+import type { NatsQueue } from '../../nats/queue/queue-types.js';
+import { asText, UsageError, wholeNumber } from '../command-line.js';
+import { type RawText, rawBytes, rawText } from '../exec/raw-text.js';
+import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';
+import { CONNECTION_FLAGS } from '../host/connection-flags.js';
+import { printFailure } from '../print-failure.js';
+import { checkInputs, STDIN } from '../run/input-files.js';
+import { jsonLine } from '../run/json-line.js';
+import { parseJson } from '../run/parse-json.js';
+import { TaskReader } from '../run/task-reader.js';
+
+const FLAGS = {
+  nats: flag(asText, 'URL', 'the server (default nats://127.0.0.1:4222)'),
+  lines: toggle('add: plain lines instead of JSON, as for a PROGRAM'),
+  replicas: flag(wholeNumber, 'N', 'copies in a cluster, if the queue is new (default 1)'),
+  ...CONNECTION_FLAGS,
+  help: toggle(),
+};
+
+const HELP = `rearguard queue add NAME [FILE…]  adds each line of FILE or of standard input
+rearguard queue status NAME       counts waiting, held and dead tasks
+rearguard queue dead NAME         prints the dead letters, one a line
+rearguard queue retry NAME        moves the dead letters back into the queue
+rearguard queue discard NAME      deletes the dead letters
+${helpOf(FLAGS, 22)}
+To solve the tasks: rearguard run WORKER --nats URL --queue NAME`;
+
+type Action = (queue: NatsQueue<unknown>, files: readonly string[], lines: boolean) => Promise<unknown>;
+
+async function print(line: string): Promise<void> {
+  if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain');
+}
+
+const eachLetter =
+  (method: 'retry' | 'remove', done: string): Action =>
+  async (queue) => {
+    let count = 0;
+    for await (const letter of queue.deadLetters()) {
+      await letter[method]();
+      count++;
+    }
+    await print(`${count} ${done}`);
+  };
+
+const ACTIONS: Readonly<Record<string, Action>> = {
+  async add(queue, files, lines) {
+    checkInputs(files);
+    const format = { lines, separator: lines ? 0x0a : undefined, key: undefined, priority: undefined, id: undefined };
+    const tasks = new TaskReader(files.length > 0 ? files : [STDIN], format, {
+      begun: () => undefined,
+      room: () => undefined,
+      broken({ at, error }) {
+        process.stderr.write(`rearguard queue: ${at}: ${error.message}\n`);
+        process.exitCode = 1;
+      },
+    });
+    await print(`${await queue.addAll(tasks)} added`);
+  },
+  status: async (queue) => print(jsonLine(await queue.counts())),
+  async dead(queue) {
+    for await (const { data, bytes, error, deliveries } of queue.deadLetters())
+      await print(jsonLine({ task: data === undefined ? rawText(bytes) : data, error, deliveries }));
+  },
+  retry: eachLetter('retry', 'added again'),
+  discard: eachLetter('remove', 'deleted'),
+};
+
+/** `rearguard queue`: fills a queue and looks into it. Sets the exit code of the process. */
+export async function queueCommand(args: readonly string[]): Promise<void> {
+  try {
+    const { given, others } = parseCommandLine(args, FLAGS, true);
+    if (given.help) return await print(HELP);
+    const [verb = '', name, ...files] = others;
+    const action = Object.hasOwn(ACTIONS, verb) ? ACTIONS[verb] : undefined;
+    if (!action) throw new UsageError(`give one of ${Object.keys(ACTIONS).join(', ')}: got ${JSON.stringify(verb)}`);
+    if (name === undefined) throw new UsageError('NAME is missing: the name of the queue');
+    if (verb !== 'add' && files.length > 0) throw new UsageError(`${verb} takes only a NAME: got also ${files[0]}`);
+    const { nats = 'nats://127.0.0.1:4222', lines = false, replicas } = given;
+    // Only now is the client of NATS needed.
+    const { connectionOptions } = await import('../host/connection-options.js');
+    const { openNatsQueue } = await import('../../nats/queue/open-nats-queue.js');
+    const utf8 = new TextDecoder('utf-8', { fatal: true });
+    const codec = {
+      encode: (task: unknown) => (lines ? rawBytes(task as RawText) : jsonLine(task)),
+      decode: (body: Uint8Array) => parseJson(utf8.decode(body)),
+    };
+    const queue = openNatsQueue({ connection: connectionOptions(nats, given, process.env), name, replicas, codec });
+    // As after `| head`.
+    process.stdout.on('error', () => process.exit(141));
+    await action(queue, files, lines).finally(() => queue.close());
+  } catch (error) {
+    process.exitCode = printFailure('rearguard queue', error);
+  }
+}

@@ -1,0 +1,8 @@
+import type * as JetStream from '@nats-io/jetstream';
+import { requireClient } from './require-client.js';
+
+// Node loads this module for `#nats-jetstream`. Bundlers load the package itself.
+const client = requireClient('@nats-io/jetstream') as typeof JetStream;
+
+export const jetstream: typeof JetStream.jetstream = client.jetstream;
+export const jetstreamManager: typeof JetStream.jetstreamManager = client.jetstreamManager;

@@ -1,0 +1,71 @@
+import { classNameOf, describeValue } from '../../../base/errors/describe-value.js';
+import { callable, checkAll, flag, isRecord, need, or, type Rules, whole } from '../../../platform/option-rules.js';
+import { connection, identifier, silenceTimeout } from '../options/check-nats-options.js';
+import { replicasRule } from '../options/shared-limits.js';
+import type { ConsumeOptions, NatsQueueOptions, QueueCodec } from './queue-types.js';
+
+/** `NatsQueueOptions` after validation. `ackWait` has no default here, because an existing consumer has its own. */
+export interface CheckedQueue extends Pick<NatsQueueOptions, 'connection' | 'name' | 'ackWait'> {
+  readonly replicas: number;
+  readonly maxDeliveries: number;
+  readonly codec: QueueCodec<unknown>;
+  readonly stream: string;
+  readonly subject: string;
+  readonly consumer: string;
+}
+
+/** A replacer that refuses what would come back as something else. A field that is `undefined` reads the same. */
+function unchanged(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  const given = this[key];
+  const isKept =
+    typeof given === 'object'
+      ? given === value && (given === null || Array.isArray(given) || !classNameOf(given))
+      : typeof given === 'string' ||
+        typeof given === 'boolean' ||
+        Number.isFinite(given) ||
+        (given === undefined && key !== '' && !Array.isArray(this));
+  if (isKept) return value;
+  const what = `${key ? `the field ${JSON.stringify(key)} of a task` : 'a task'} is ${describeValue(given)}`;
+  throw new TypeError(`${what}, which JSON cannot hold: convert it, or give the queue a codec`);
+}
+
+const jsonCodec = (utf8 = new TextDecoder('utf-8', { fatal: true })): QueueCodec<unknown> => ({
+  encode: (task) => JSON.stringify(task, unchanged),
+  decode: (body) => JSON.parse(utf8.decode(body)),
+});
+
+const matching = (wanted: string, pattern: RegExp) =>
+  need<string>(wanted, (given) => typeof given === 'string' && pattern.test(given));
+
+/** @throws OptionError: an option is missing, unknown or wrong. */
+export function checkQueue(given: unknown): CheckedQueue {
+  const serverName = matching('a name without spaces, ".", "*", ">" or slashes', /^[^\s.*>/\\]+$/);
+  const isCodec = (codec: QueueCodec<unknown>) =>
+    isRecord(codec) && typeof codec.encode === 'function' && typeof codec.decode === 'function';
+  const checked = checkAll(given, {
+    connection: (value, option) =>
+      need('a real server, not inlineNats', (each) => !(isRecord(each) && 'connector' in each))(
+        connection(value, option),
+        option,
+      ),
+    name: identifier,
+    replicas: replicasRule,
+    ackWait: or(silenceTimeout),
+    maxDeliveries: or(whole(2), 5),
+    codec: or(need('an object with the functions encode and decode', isCodec), jsonCodec()),
+    stream: or(serverName),
+    subject: or(matching('a subject without spaces or wildcards', /^[^\s.*>]+(\.[^\s.*>]+)*$/)),
+    consumer: or(serverName, 'workers'),
+  } as Rules<CheckedQueue>);
+  const { name, stream = `RG_${name}_TASKS`, subject = `rg.${name}.tasks` } = checked;
+  return { ...checked, stream, subject };
+}
+
+export const checkConsume = (given: unknown): ConsumeOptions =>
+  checkAll<ConsumeOptions>(given, { untilEmpty: or(flag), onRejected: or(callable<() => void>()) });
+
+export const checkAdd = (given: unknown): { id: string | undefined; signal: AbortSignal | undefined } =>
+  checkAll(given, {
+    id: or(matching('one line of text without spaces around it', /^\S(.*\S)?$/)),
+    signal: or(need<AbortSignal>('an AbortSignal', (signal: unknown) => signal instanceof AbortSignal)),
+  });

@@ -1,0 +1,185 @@
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { workerPool } from 'rearguard';
+import { type NatsQueue, type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
+import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom, toArray } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { runCommand, withCommand } from '../support/command.js';
+import { expectNoChildLeft, natsChild } from '../support/nats/child.js';
+import { natsServer } from '../support/nats/server.js';
+import { ROOT, start } from '../support/programs.js';
+import { waitFor } from '../support/wait-for.js';
+
+const WORKER = join(ROOT, 'test/fixtures/nats-queue.worker.mjs');
+const CONSUMER = new URL('../fixtures/nats-queue-consumer.mjs', import.meta.url);
+const EMPTY = { waiting: 0, held: 0, dead: 0 };
+
+const server = natsServer({
+  config: `no_auth_user: all
+authorization { users: [{ user: all, password: p }, { user: noAck, password: p, permissions { publish { deny: "$JS.ACK.>" } } }] }`,
+});
+expectNoChildLeft();
+
+function open<T>(name: string, more: Partial<NatsQueueOptions<T>> = {}): NatsQueue<T> {
+  const queue = openNatsQueue<T>({ connection: server().url, name, ...more });
+  onTestFinished(() => queue.close());
+  return queue;
+}
+
+async function client() {
+  const nc = await connect({ servers: server().url });
+  onTestFinished(() => nc.close());
+  return { nc, js: jetstream(nc), jsm: await jetstreamManager(nc) };
+}
+
+const solveAll = <T>(queue: NatsQueue<T>, solve = (task: T): unknown => task) =>
+  lastValueFrom(
+    workerPool({ ...queue.consume({ untilEmpty: true }), worker: inlineWorker(solve), size: 2 }).pipe(toArray()),
+  );
+
+async function lettersOf<T>(queue: NatsQueue<T>) {
+  const letters = [];
+  for await (const letter of queue.deadLetters()) letters.push(letter);
+  return letters;
+}
+
+const numbers = (length: number) => Array.from({ length }, (_, n) => n);
+const sorted = (results: unknown[]) => (results as number[]).toSorted((a, b) => a - b);
+
+describe('a queue', () => {
+  it('gives each task to one of its consumers, whoever has published it', async () => {
+    const queue = open<number>('shared');
+    expect(await queue.addAll(numbers(500))).toBe(500);
+    await Promise.all([queue.add(500, { id: 'once' }), queue.add(500, { id: 'once' })]);
+    await (await client()).js.publish('rg.shared.tasks', '501');
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 502 });
+    const results = await Promise.all([solveAll(queue), solveAll(open<number>('shared'))]);
+    expect(sorted(results.flat())).toEqual(numbers(502));
+    expect(await queue.counts()).toEqual(EMPTY);
+  });
+
+  it('keeps failed tasks as dead letters until they are retried or removed, even the largest', async () => {
+    const queue = open<string>('failing');
+    const { js, nc } = await client();
+    await queue.add('a');
+    await js.publish('rg.failing.tasks', '{');
+    const largest = 'x'.repeat((nc.info?.max_payload ?? 0) - 20);
+    await js.publish('rg.failing.tasks', `"${largest}"`);
+    await expect(queue.add(largest)).rejects.toThrow(RangeError);
+    const largestAdded = largest.slice(4_096 - 18);
+    await queue.add(largestAdded);
+    await solveAll(queue, () => {
+      throw new RangeError('größe\n二');
+    });
+    const letters = await lettersOf(queue);
+    const of = (data: unknown) => letters.find((letter) => letter.data === data);
+    expect(of('a')).toMatchObject({ error: { name: 'RangeError', message: 'größe\n二' }, deliveries: 1 });
+    expect(of(undefined)?.error.name).toBe('SyntaxError');
+    expect(of(largestAdded)?.error.name).toBe('RangeError');
+    await of(largestAdded)?.remove();
+    await of('a')?.retry();
+    await of(largest)?.retry();
+    await of(undefined)?.remove();
+    await of(undefined)?.remove();
+    expect(await solveAll(queue, (task) => task.length)).toEqual([1, largest.length]);
+    expect(await queue.counts()).toEqual(EMPTY);
+  });
+
+  it('ends a task that kills each consumer as a dead letter, and none of its neighbours', async () => {
+    const connection = { servers: server().url, user: 'all', pass: 'p' };
+    const options = { connection, name: 'texts', ackWait: 500, maxDeliveries: 2 };
+    const queue = open<string>('texts', options);
+    await queue.addAll(['a', 'kill', 'b', 'c']);
+    const results = new Set();
+    const ends = [];
+    while (ends.at(-1) !== 0 && ends.length < 6) {
+      const child = natsChild(CONSUMER, { args: [JSON.stringify(options)] });
+      const { code, signal } = await child.exited;
+      ends.push(signal ?? code);
+      for (const result of child.messages) results.add(result);
+    }
+    expect(ends).toEqual(['SIGKILL', 'SIGKILL', 0]);
+    expect(results).toEqual(new Set(['a', 'b', 'c']));
+    const letters = await lettersOf(queue);
+    expect(letters).toMatchObject([{ data: 'kill', error: { name: 'ConsumerLostError' } }]);
+    await letters[0]?.remove();
+    expect(await queue.counts()).toEqual(EMPTY);
+  });
+
+  it('ends a consumer that may not acknowledge', async () => {
+    const queue = open('texts', { connection: { servers: server().url, user: 'noAck', pass: 'p' } });
+    await queue.add('d');
+    await expect(solveAll(queue)).rejects.toThrow(/\$JS\.ACK.*permissions/);
+    await (await client()).jsm.streams.delete('RG_texts_TASKS');
+  });
+
+  it('takes back at once what a pool has cancelled', async () => {
+    const queue = open<number>('cancelled', { ackWait: 3_600_000 });
+    await queue.addAll(numbers(10));
+    const worker = inlineWorker((_: number, { signal }) => once(signal, 'abort'));
+    const pool$ = workerPool({ ...queue.consume(), worker, size: 3 });
+    pool$.subscribe({ error: () => undefined });
+    await waitFor(async () => expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 7, held: 3 }));
+    await pool$.terminate();
+    expect(sorted(await solveAll(queue))).toEqual(numbers(10));
+  });
+
+  it('uses a stream and a consumer of your own, unless that would strand messages', async () => {
+    const { nc, js, jsm } = await client();
+    await jsm.streams.add({ name: 'ORDERS', subjects: ['orders.*'] });
+    await jsm.consumers.add('ORDERS', { durable_name: 'mine', ack_policy: 'explicit', max_batch: 1 });
+    await jsm.consumers.add('ORDERS', { durable_name: 'capped', ack_policy: 'explicit', max_deliver: 3 });
+    for (const n of numbers(3)) await js.publish(`orders.${n}`, `${n}`);
+    const own = (consumer: string) => open<number>('orders', { connection: nc, stream: 'ORDERS', consumer });
+    await expect(solveAll(own('capped'))).rejects.toThrow(/must have no max_deliver/);
+    const queue = own('mine');
+    expect(sorted(await solveAll(queue))).toEqual(numbers(3));
+    await queue.close();
+    expect(nc.isClosed()).toBe(false);
+  });
+
+  it('is filled, consumed and read from a shell', async () => {
+    const nats = ['--nats', server().url];
+    const queue = (verb: string, input = '', ...more: string[]) =>
+      runCommand(['queue', verb, 'shell', ...nats, ...more], input);
+    const run = (...args: string[]) => runCommand(['run', ...nats, '--queue', 'shell', '--until-empty', ...args]);
+    expect(await queue('add', '12345678901234567890\n"throw"\n')).toMatchObject({ code: 0, stdout: '2 added\n' });
+    expect(await run(WORKER, '--size', '1')).toMatchObject({ code: 1, stdout: '12345678901234567890\n' });
+    expect(JSON.parse((await queue('dead')).stdout)).toMatchObject({ task: 'throw', error: { name: 'RangeError' } });
+    expect((await queue('retry')).stdout).toBe('1 added again\n');
+    await queue('add', 'two words\n', '--lines');
+    expect(await run('-k', '--', 'echo', '{}')).toMatchObject({ code: 0, stdout: '"throw"\ntwo words\n' });
+    expect(JSON.parse((await queue('status')).stdout)).toEqual(EMPTY);
+  });
+
+  it('runs the programs of the guide', async () => {
+    const [folder, env] = [
+      join(ROOT, 'build/docs/snippets/nats-queue'),
+      withCommand({ PATH: process.env.PATH, NATS_URL: server().url }) as Record<string, string>,
+    ];
+    const run = (file: string) => start('node', [file], folder, env).ended;
+    await run('add.js');
+    for (const { code, stdout } of await Promise.all([run('consume.js'), run('shards.js')]))
+      expect([code, stdout.trim().split('\n').sort()]).toEqual([0, ['now three words: 3', 'one: 1', 'two words: 2']]);
+    const script = join(ROOT, 'docs/snippets/nats-queue/shell.sh');
+    expect(await start('sh', [script], folder, env).ended).toMatchObject({ code: 0, stdout: '1 added\n2\n' });
+  });
+
+  it('goes on adding and solving after its server was killed', async () => {
+    const queue = open<number>('restart', { ackWait: 1_000 });
+    const seen = new Set<number>();
+    const pool$ = workerPool({ ...queue.consume(), worker: inlineWorker((n: number) => n), size: 2 });
+    pool$.subscribe({ next: (n) => seen.add(n), error: () => undefined });
+    await queue.addAll(numbers(100));
+    await server().kill();
+    const added = queue.addAll(numbers(200).slice(100));
+    await server().start();
+    await added;
+    await waitFor(() => expect(sorted([...seen])).toEqual(numbers(200)));
+    await waitFor(async () => expect(await queue.counts()).toEqual(EMPTY));
+    await pool$.terminate();
+  });
+});

@@ -1,0 +1,68 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { findNatsServer, freePorts, mortally, tie } from '../../../scripts/nats-server.mjs';
+import { ROOT } from '../programs.js';
+
+export const GUIDE_FILES: string = join(ROOT, 'docs/snippets/servers');
+
+export type GuideServers = Awaited<ReturnType<typeof startAsInGuide>>;
+
+/** Starts servers with a file of the guide. Only ports, folders and the names of machines are changed. */
+export async function startAsInGuide(file: string, count = 1, more: Readonly<Record<string, string>> = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'rearguard-guide-'));
+  for (const script of ['passwords.sh', 'routes.sh']) execFileSync('sh', [join(GUIDE_FILES, script)], { cwd: folder });
+  const read = (from: string): [string, string][] =>
+    readdirSync(from).map((name) => [name, readFileSync(join(from, name), 'utf8')]);
+  const files = { ...Object.fromEntries([...read(GUIDE_FILES), ...read(folder)]), ...more };
+  const ports = await freePorts(9);
+  const nodes = Array.from({ length: count }, (_, at) => {
+    const [port, monitorPort, routePort] = ports.slice(3 * at) as [number, number, number];
+    const home = mkdtempSync(join(folder, 'node-'));
+    for (const [name, text] of Object.entries(files)) {
+      const here = text
+        .replace(/nats-(\d)\.example:6222/g, (_, n) => `127.0.0.1:${ports[3 * n - 1]}`)
+        .replace('server_name: nats-1', `server_name: nats-${at + 1}`)
+        .replace(
+          /:(4222|8222|6222)"/g,
+          (_, usual) => `:${{ 4222: port, 8222: monitorPort }[usual as 4222] ?? routePort}"`,
+        )
+        .replace(/\/var\/lib\/nats|\/etc\/nats/g, home);
+      writeFileSync(join(home, name), here);
+    }
+    const [command, ...args] = [...mortally(), findNatsServer().bin ?? 'nats-server', '--config', file];
+    const child = spawn(command as string, args, { cwd: home, stdio: ['ignore', 'ignore', 'pipe'] });
+    tie(child);
+    const log: string[] = [];
+    const closed = once(child, 'close');
+    const ready = new Promise<void>((resolve, reject) => {
+      createInterface({ input: child.stderr }).on('line', (line) => {
+        log.push(line);
+        if (line.includes('Server is ready')) resolve();
+      });
+      void closed.then(() => reject(new Error(log.join('\n'))));
+    });
+    return { port, routePort, home, log, child, closed, ready };
+  });
+  await Promise.all(nodes.map(({ ready }) => ready));
+  const servers = nodes.map(({ port }) => `localhost:${port}`);
+  return {
+    nodes,
+    servers,
+    /** The options of a connection for a user of `users.conf`. */
+    as: (user: string) => ({
+      servers,
+      user,
+      pass: new RegExp(`${user}_PASSWORD: "(.+)"`, 'i').exec(`${files['passwords.conf']}`)?.[1] ?? '',
+      ...(user !== 'controller' && { inboxPrefix: `_INBOX_${user}` }),
+    }),
+    async close() {
+      for (const { child } of nodes) child.kill('SIGKILL');
+      await Promise.all(nodes.map(({ closed }) => closed));
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}

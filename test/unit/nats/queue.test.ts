@@ -1,0 +1,423 @@
+import { Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { MsgHdrs } from '@nats-io/transport-node';
+import { mapAsync, OptionError, openPool, workerPool } from 'rearguard';
+import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
+import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { bufferCount, filter, type Observable, take } from 'rxjs';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { queueCommand } from '../../../src/addons/command/queue/queue-command.js';
+import { readRunArguments } from '../../../src/addons/command/run/run-arguments.js';
+import { queueOfRun } from '../../../src/addons/command/run/run-on-queue.js';
+import { Money, serializer } from '../../fixtures/serializer/serializer.mjs';
+import { fakeJetStream } from './fake-jetstream.js';
+
+vi.mock('#nats-jetstream', () => ({
+  jetstream: ({ js }: { js: unknown }) => js,
+  jetstreamManager: async ({ jsm }: { jsm: unknown }) => jsm,
+}));
+
+vi.mock('../../../src/addons/nats/broker/dial.js', async (original) => ({
+  ...(await original()),
+  dial: async () => server.connection,
+}));
+
+const EMPTY = { waiting: 0, held: 0, dead: 0 };
+const numbers = (length: number) => Array.from({ length }, (_, n) => n);
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const sleeper = (ms: number) => inlineWorker((n: number) => new Promise<number>((done) => setTimeout(done, ms, n)));
+
+let server: ReturnType<typeof fakeJetStream>;
+let warnings: string[];
+let ends: (() => Promise<unknown>)[];
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  server = fakeJetStream();
+  [warnings, ends] = [[], []];
+  vi.spyOn(process, 'emitWarning').mockImplementation((text) => {
+    if (!/inline/i.test(String(text))) warnings.push(String(text));
+  });
+});
+
+afterEach(async () => {
+  for (const end of ends.reverse()) await after(7_000, end());
+  const left = vi.getTimerCount();
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+  expect(left).toBe(0);
+});
+
+/** Lets time pass, then returns what the promise gives. */
+async function after<V>(ms: number, promise: Promise<V>): Promise<V> {
+  promise.catch(() => undefined);
+  await pass(ms);
+  return promise;
+}
+
+async function queueOf(tasks: number[], more: Partial<NatsQueueOptions<number>> = {}) {
+  const queue = openNatsQueue<number>({ connection: server.connection, name: 'q', ...more });
+  ends.push(() => queue.close());
+  await after(200, queue.addAll(tasks));
+  const letters = async () => {
+    const all = [];
+    for await (const letter of queue.deadLetters()) all.push(letter);
+    return all;
+  };
+  return { queue, counts: () => after(10, queue.counts()), letters: () => after(50, letters()) };
+}
+
+function watch<V>(results$: Observable<V>) {
+  const seen = { values: [] as V[], end: undefined as unknown };
+  const subscription = results$.subscribe({
+    next: (value) => seen.values.push(value),
+    error: (end) => Object.assign(seen, { end }),
+    complete: () => Object.assign(seen, { end: 'complete' }),
+  });
+  ends.push(async () => subscription.unsubscribe());
+  return seen;
+}
+
+it('holds one long task for each slot, and keeps it beyond ackWait', async () => {
+  const { queue, counts } = await queueOf(numbers(6), { ackWait: 500 });
+  const runs = [2, 3].map((size) => watch(workerPool({ ...queue.consume(), worker: sleeper(4_000), size })));
+  await pass(3_000);
+  expect(await counts()).toEqual({ ...EMPTY, waiting: 1, held: 5 });
+  await pass(6_000);
+  expect(runs.flatMap(({ values }) => values).sort()).toEqual(numbers(6));
+  expect([await counts(), warnings]).toEqual([EMPTY, []]);
+});
+
+it('fetches more at a time as tasks are done faster, but no more than the pool has room for', async () => {
+  const { queue } = await queueOf(numbers(1_000));
+  const worker = inlineWorker((n: number) => n);
+  const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1, queueCapacity: 99 }));
+  await pass(3_000);
+  expect(run).toEqual({ values: numbers(1_000), end: 'complete' });
+  expect(server.fetches[0]).toBe(1);
+  expect(Math.max(...server.fetches)).toBeGreaterThan(50);
+  expect(Math.max(...server.fetches)).toBeLessThanOrEqual(100);
+});
+
+it('leaves no worker idle for a task that waits for its retry', async () => {
+  const { queue } = await queueOf([0, 1]);
+  const worker = inlineWorker((n: number) => n || Promise.reject(new Error('later')));
+  const run = watch(workerPool({ ...queue.consume(), worker, size: 1, retry: { attempts: 2, delay: 60_000 } }));
+  await pass(1_000);
+  expect(run.values).toEqual([1]);
+});
+
+it('acknowledges a task only after its result was taken', async () => {
+  const { queue, counts } = await queueOf([7]);
+  const pool = openPool(sleeper(1), { size: 1 });
+  ends.push(() => pool.close());
+  const { scheduler, ...hooks } = queue.consume();
+  watch(pool.solve(scheduler, { ...hooks, processResult: () => new Promise((saved) => setTimeout(saved, 2_000)) }));
+  await pass(1_500);
+  expect(await counts()).toEqual({ ...EMPTY, held: 1 });
+  await pass(1_000);
+  expect(await counts()).toEqual(EMPTY);
+});
+
+const wait = (ms: number) => new Promise((done) => setTimeout(done, ms));
+const inQueue = () =>
+  (server.streams.get('RG_q_TASKS')?.messages ?? []).map(({ data }) => Number(Buffer.from(data).toString()));
+
+it.for([
+  { loop: 'workerPool', ordered: false },
+  { loop: 'workerPool', ordered: true },
+  { loop: 'iterate', ordered: false },
+  { loop: 'iterate', ordered: true },
+])('keeps what waits for a slow loop, and gives it back at a break: %o', async ({ loop, ordered }) => {
+  const { queue } = await queueOf(numbers(60), { ackWait: 500 });
+  const pool = openPool(sleeper(1), { size: 2 });
+  ends.push(() => pool.close());
+  const { scheduler, ...options } = { ...queue.consume({ untilEmpty: true }), ordered };
+  const results =
+    loop === 'iterate'
+      ? pool.iterate(scheduler, options)
+      : workerPool({ ...options, scheduler, worker: sleeper(1), size: 2 });
+  const saved: number[] = [];
+  const save = async () => {
+    for await (const n of results) {
+      if (saved.length === 5) break;
+      await wait(3_000);
+      saved.push(n);
+    }
+  };
+  await after(18_000, save());
+  expect(inQueue()).toEqual(numbers(60).filter((n) => !saved.includes(n)));
+  const rest = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 2, payload: (m) => m.deliveries }));
+  await pass(400);
+  expect([rest.values.length, Math.max(...rest.values), warnings]).toEqual([55, 2, []]);
+});
+
+it.for(['iterate', 'solve'] as const)(
+  'leaves a task in the queue until a stream has written it, or warns: %s',
+  async (method) => {
+    const { queue } = await queueOf(numbers(60));
+    const pool = openPool(sleeper(1), { size: 2 });
+    ends.push(() => pool.close());
+    const { scheduler, ...options } = queue.consume({ untilEmpty: true });
+    const saved: number[] = [];
+    const disk = new Writable({
+      objectMode: true,
+      write: (n, _, done) => void setTimeout(() => done(saved.push(n) > 5 ? new Error('disk full') : null), 100),
+    });
+    await expect(after(4_000, pipeline(pool[method](scheduler, options), disk))).rejects.toThrow('disk full');
+    if (method === 'solve') return expect(warnings).toEqual([expect.stringContaining('pool.iterate')]);
+    expect(inQueue()).toEqual(expect.arrayContaining(numbers(60).filter((n) => !saved.slice(0, 5).includes(n))));
+    const rest = new Writable({ objectMode: true, write: (_, __, done) => void setTimeout(done, 10) });
+    await after(4_000, pipeline(pool.iterate(scheduler, options), rest));
+    expect([inQueue(), warnings]).toEqual([[], []]);
+  },
+);
+
+it.for(['take', 'mapAsync', 'terminate', 'close'])('gives back the results that are dropped: %s', async (how) => {
+  const { queue } = await queueOf(numbers(60), { ackWait: 3_600_000 });
+  const pool$ = workerPool({ ...queue.consume(), worker: sleeper(1), size: 2 });
+  const saved$ = how === 'take' ? pool$ : pool$.pipe(mapAsync((n) => wait(1_000).then(() => n), { concurrency: 1 }));
+  const first = watch(saved$.pipe(take(how === 'take' || how === 'mapAsync' ? 5 : 60)));
+  await pass(5_500);
+  await after(2_000, how === 'close' ? queue.close() : pool$.terminate());
+  const rest = watch(workerPool({ ...(await queueOf([])).queue.consume(), worker: sleeper(1), size: 2 }));
+  await pass(1_000);
+  expect(new Set([...first.values, ...rest.values])).toEqual(new Set(numbers(60)));
+  expect(first.values.length + rest.values.length).toBeLessThanOrEqual(61);
+  expect(inQueue()).toEqual([]);
+});
+
+it('acknowledges a task with several results after the last of them', async () => {
+  const { queue } = await queueOf([7]);
+  const worker = inlineWorker(function* (n: number) {
+    yield* [n, n, n];
+  });
+  const pool$ = workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1, processResult: async (n) => n });
+  const run = watch(pool$.pipe(mapAsync(() => wait(2_000), { concurrency: 1 })));
+  await pass(5_500);
+  expect(inQueue()).toEqual([7]);
+  await pass(1_000);
+  expect([inQueue(), run.end]).toEqual([[], 'complete']);
+});
+
+it.for([1, 2])('ends when the queue is empty although operators keep results: %i consumers', async (count) => {
+  const { queue } = await queueOf(numbers(9), { ackWait: 3_000 });
+  const runs = numbers(count).map(() =>
+    watch(
+      workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(50), size: 1 }).pipe(
+        filter((n) => n < 7),
+        bufferCount(100),
+        mapAsync(async (batch) => batch),
+      ),
+    ),
+  );
+  await pass(500);
+  expect(inQueue()).toEqual(numbers(9));
+  await pass(count === 1 ? 1_500 : 7_000);
+  expect(runs.flatMap(({ values }) => values.flat()).sort()).toEqual(numbers(7));
+  expect([inQueue(), runs.map(({ end }) => end)]).toEqual([[], runs.map(() => 'complete')]);
+});
+
+it('finishes its task in a drain, and gives back what an open fetch still brings', async () => {
+  const { queue } = await queueOf([0], { ackWait: 3_600_000 });
+  const pool$ = workerPool({ ...queue.consume(), worker: sleeper(500), size: 2 });
+  const first = watch(pool$);
+  await pass(100);
+  await after(2_000, Promise.all([pool$.drain(), queue.add(1)]));
+  const second = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1 }));
+  await pass(100);
+  expect([first.values, second.values]).toEqual([[0], [1]]);
+});
+
+it.for(['terminate', 'signal', 'close'])('makes no dead letter of a task that was only given back: %s', async (how) => {
+  const options = { maxDeliveries: 2, ackWait: 3_600_000 };
+  const { queue, counts } = await queueOf([0, 1], options);
+  for (const _ of numbers(4)) {
+    const [own, stop] = [(await queueOf([], options)).queue, new AbortController()];
+    const pool$ = workerPool({ ...own.consume(), worker: sleeper(1_000), size: 3, signal: stop.signal });
+    watch(pool$);
+    await pass(100);
+    if (how === 'signal') stop.abort(new Error('a new version'));
+    await after(2_000, how === 'close' ? own.close() : pool$.terminate());
+  }
+  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 2 }));
+  await pass(1_000);
+  expect([run.values, await counts()]).toEqual([[0, 1], EMPTY]);
+  expect(server.streams.get('RG_q_DEAD')?.messages).toEqual([]);
+});
+
+it('makes a dead letter of a task that ends each stream, and of none beside it', async () => {
+  const { queue, letters } = await queueOf([0, 1, 2], { maxDeliveries: 2 });
+  const key = ({ data }: { data: number }) => {
+    if (data === 1) throw new Error('no key');
+    return data;
+  };
+  const runs = [];
+  for (const _ of numbers(3)) {
+    runs.push(watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 3, key })));
+    await pass(4_000);
+  }
+  expect(runs.at(-1)?.end).toBe('complete');
+  expect(runs.flatMap(({ values }) => values).sort()).toEqual([0, 2]);
+  expect(await letters()).toMatchObject([{ data: 1, error: { message: 'no key' }, deliveries: 2 }]);
+});
+
+it('makes a dead letter of a task whose consumer was lost while it ran alone', async () => {
+  const { queue, letters } = await queueOf([0], { maxDeliveries: 2, ackWait: 3_600_000 });
+  for (const _ of numbers(3)) {
+    watch(workerPool({ ...queue.consume(), worker: sleeper(1_000), size: 1 }));
+    await pass(100);
+    for (const stored of server.streams.get('RG_q_TASKS')?.messages ?? []) stored.dueAt = 0;
+  }
+  expect(await letters()).toMatchObject([{ data: 0, error: { name: 'ConsumerLostError' }, deliveries: 3 }]);
+});
+
+it('keeps what fails or cannot be decoded, for a retry', async () => {
+  const { queue, counts, letters } = await queueOf([1]);
+  await after(10, server.js.publish('rg.q.tasks', '{'));
+  const worker = inlineWorker((_: number) => Promise.reject('no'));
+  watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  await pass(3_000);
+  const [failed, broken] = (await letters()).sort((a, b) => (b.data ?? 0) - (a.data ?? 0));
+  expect([failed?.error.message, broken?.error.name]).toEqual([expect.stringContaining('no'), 'SyntaxError']);
+  expect(warnings).toEqual([expect.stringContaining('message 2 of the queue q is a dead letter')]);
+  await after(50, Promise.all([failed?.retry(), broken?.remove()]));
+  expect(await counts()).toEqual({ ...EMPTY, waiting: 1 });
+});
+
+it('says only once that the server does not answer at all', async () => {
+  const { queue } = await queueOf([]);
+  const flush = vi.spyOn(server.connection, 'flush').mockRejectedValue(new Error('disconnected'));
+  server.isDown = true;
+  const added = queue.add(1);
+  await pass(20_000);
+  expect(warnings).toEqual([expect.stringContaining('waiting for the NATS server at fake:4222')]);
+  server.isDown = false;
+  flush.mockRestore();
+  await after(5_000, added);
+});
+
+it('says within 5 s that it waits, goes on afterwards, and does not repeat a task that it still runs', async () => {
+  const { queue } = await queueOf([0], { ackWait: 4_000 });
+  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(12_000), size: 4 }));
+  await pass(100);
+  server.isDown = true;
+  const added = queue.add(1);
+  await pass(5_000);
+  expect(warnings).toEqual([expect.stringMatching(/^waiting to .* the queue q at fake:4222/)]);
+  server.isDown = false;
+  await pass(5_050);
+  for (const stored of server.streams.get('RG_q_TASKS')?.messages ?? []) stored.dueAt = 0;
+  await after(30_000, added);
+  expect(run.values).toEqual([0, 1]);
+});
+
+it('warns if its stream was deleted, and if its onOutcome was replaced', async () => {
+  const { queue } = await queueOf([]);
+  watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1, onOutcome: () => undefined }));
+  await pass(100);
+  server.streams.delete('RG_q_TASKS');
+  await after(4_000, queue.add(1));
+  expect(warnings).toEqual([expect.stringContaining('was gone'), expect.stringContaining('needs the onOutcome')]);
+});
+
+it('ends calls and consumers when it is closed, and a call when its signal is aborted', async () => {
+  const { queue } = await queueOf([]);
+  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1 }));
+  server.isDown = true;
+  const stop = new AbortController();
+  const [aborted, closed] = [queue.add(1, { signal: stop.signal }), queue.add(2)];
+  stop.abort(new Error('enough'));
+  await expect(aborted).rejects.toThrow('enough');
+  await expect(after(4_000, Promise.all([closed, queue.close()]))).rejects.toThrow('the queue q is closed');
+  expect(run.end).toMatchObject({ name: 'ConnectionError' });
+});
+
+it('refuses wrong options and tasks', async () => {
+  const wrong = [
+    { name: 'a.b' },
+    { maxDeliveries: 1 },
+    { subject: 'a.*' },
+    { codec: {} },
+    { connection: inlineNats() },
+  ];
+  for (const option of wrong)
+    expect(() => openNatsQueue({ connection: 'nats://a', name: 'q', ...option } as never)).toThrow(OptionError);
+  const { queue } = await queueOf([]);
+  for (const id of ['', 'a ']) await expect(queue.add(1, { id })).rejects.toThrow(OptionError);
+  const mute = await queueOf([], { codec: { encode: () => undefined as never, decode: () => 0 } });
+  await expect(mute.queue.add(1)).rejects.toThrow('text or bytes');
+});
+
+it('takes the serializer of the pool as its codec', async () => {
+  const { queue } = await queueOf([new Money(1), new Money(2)] as never, { codec: serializer });
+  const cents: unknown[] = [];
+  const worker = inlineWorker((money: unknown) => void cents.push((money as Money).cents), { serializer });
+  const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, serializer, size: 1 }));
+  await pass(2_000);
+  expect([run.end, cents]).toEqual(['complete', [1, 2]]);
+});
+
+it('refuses a task that JSON would change', async () => {
+  const { queue, counts } = await queueOf([{ a: undefined, b: [null, '', false, 0.5], '': {} }] as never);
+  for (const value of [Buffer.from('a'), new Date(0), new Map(), 1n, NaN, () => 1, [undefined], { toJSON: () => 1 }])
+    for (const task of [value, { in: [value] }])
+      await expect(queue.add(task as never)).rejects.toThrow(/a task is .*, which JSON cannot hold/);
+  await expect(queue.add(undefined as never)).rejects.toThrow('a task is undefined');
+  expect(await counts()).toEqual({ ...EMPTY, waiting: 1 });
+});
+
+it('refuses a subject that its stream does not store', async () => {
+  server.streams.set('OWN', { config: { subjects: ['a.*', 'b.>'] }, messages: [] });
+  const endOf = async (subject: string) => {
+    const { queue } = await queueOf([], { stream: 'OWN', subject });
+    const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 1 }));
+    await pass(2_000);
+    return run.end;
+  };
+  for (const subject of ['a', 'a.b.c', 'b', 'c.d']) expect(await endOf(subject)).toMatchObject({ option: 'subject' });
+  for (const subject of ['a.b', 'b.c.d']) expect(await endOf(subject)).toBe('complete');
+});
+
+it('from a shell, makes dead letters of a task without its key and of a result that cannot be printed', async () => {
+  await queueOf([{ user: 'ada' }, { user: 'bob' }, {}] as never);
+  const given = readRunArguments('w.js --nats a --queue q --until-empty --key user'.split(' '));
+  const failures = { task: vi.fn() };
+  const { consume, close } = queueOfRun(given?.queue as never, given as never, failures as never);
+  ends.push(close);
+  const worker = inlineWorker((task: unknown) => {
+    const circle: unknown[] = [];
+    return (task as { user: string }).user === 'bob' && circle.push(circle) ? circle : 1;
+  });
+  const run = watch(workerPool({ ...consume({ scheduler: [], size: 1, key: (task) => task }), worker }));
+  await pass(3_000);
+  expect([run.end, failures.task.mock.calls.length]).toEqual(['complete', 1]);
+
+  const printed: unknown[] = [];
+  vi.spyOn(process.stdout, 'write').mockImplementation((text) => printed.push(text) > 0);
+  vi.spyOn(process.stdout, 'on').mockReturnThis();
+  for (const verb of ['dead', 'retry', 'status']) {
+    const command = queueCommand([verb, 'q']);
+    await vi.dynamicImportSettled();
+    await after(100, command);
+  }
+  expect(printed.sort()).toEqual([
+    '2 added again\n',
+    expect.stringMatching(/^{"task":{"user":"bob"}.*the result is no JSON/),
+    expect.stringMatching(/^{"task":{}.*has no field user/),
+    '{"waiting":2,"held":0,"dead":0}\n',
+  ]);
+});
+
+it('does not take the word of a cluster that it has a task, if that has no sequence', async () => {
+  const { queue } = await queueOf([]);
+  const { publish } = server.js;
+  vi.spyOn(server.js, 'publish').mockImplementation(
+    async (subject, body, options: { msgID?: string; headers?: MsgHdrs } = {}) => {
+      if (options.msgID) options.headers?.set('Nats-Msg-Id', options.msgID);
+      return options.headers?.has('Nats-Msg-Id') ? { seq: 0, duplicate: true } : publish(subject, body, options);
+    },
+  );
+  await after(5_000, queue.add(1));
+  expect(await after(100, queue.counts())).toEqual({ ...EMPTY, waiting: 1 });
+});
