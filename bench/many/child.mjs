@@ -1,5 +1,6 @@
 // Runs one load at one size, as often as the parent asks. It reports how long each run took and how long the main thread was blocked.
 import { openPool } from '../../dist/node/index.js';
+import { probeBlocks } from '../speed/longest-block.mjs';
 import { LOADS } from './loads.mjs';
 
 const PROBE_MS = 1;
@@ -19,7 +20,7 @@ for (let round = 0; round < 10; round++) await load.run(pool, WARM_UP);
 const measured = [];
 for (let round = 0; round < Number(rounds); round++) {
   globalThis.gc?.();
-  const block = probe();
+  const block = probeBlocks(PROBE_MS);
   const beganAt = performance.now();
   await load.run(pool, count);
   const ms = performance.now() - beganAt - (load.waitsMs?.(count) ?? 0);
@@ -27,20 +28,3 @@ for (let round = 0; round < Number(rounds); round++) {
 }
 process.send(measured);
 await pool.close();
-
-/** Measures the longest block of the main thread: the longest gap between two ticks of a 1 ms timer, minus 1 ms. */
-function probe() {
-  let last = performance.now();
-  let longest = 0;
-  const look = () => {
-    const now = performance.now();
-    longest = Math.max(longest, now - last - PROBE_MS);
-    last = now;
-  };
-  const timer = setInterval(look, PROBE_MS);
-  return () => {
-    look();
-    clearInterval(timer);
-    return longest;
-  };
-}

@@ -3,8 +3,7 @@ import { fork } from 'node:child_process';
 import { mortally, tie } from '../../scripts/nats-server.mjs';
 
 export async function startHost(file, settings, onMessage = () => undefined) {
-  // The chaos has a short `ackWait` on purpose.
-  const [execPath, ...execArgv] = [...mortally(), process.execPath, '--disable-warning=REARGUARD_ACK_WAIT'];
+  const [execPath, ...execArgv] = [...mortally(), process.execPath];
   const child = fork(file, [JSON.stringify(settings)], {
     execPath,
     execArgv,
@@ -18,6 +17,7 @@ export async function startHost(file, settings, onMessage = () => undefined) {
     child.once('exit', (code, signal) => reject(new Error(`the host ended with ${signal ?? code} at its start`)));
   });
   return {
+    send: (message) => child.send(message),
     kill() {
       child.kill('SIGKILL');
       return gone;

@@ -40,8 +40,8 @@ export async function nats(args) {
   }
   const { facts, rows, only, json } = chosen;
   const figures = [];
-  for (const { name: row, measure, measureAll, other } of rows) {
-    const names = [other, 'rearguard'].filter((name) => only.includes(name));
+  for (const { name: row, measure, measureAll, beside } of rows) {
+    const names = [...beside, 'rearguard'].filter((name) => only.includes(name));
     const engines = await Promise.all(names.map(async (name) => ({ name, ...(await ENGINES[name](facts)) })));
     for (let run = 1; run <= facts.runs; run++) {
       note(`${row}, run ${run} of ${facts.runs}`);
@@ -84,15 +84,15 @@ function choose(values) {
   };
   // The delay is not put in front of Redis.
   const rivals = facts.delayMs > 0 ? ['bare'] : ['bare', 'bullmq'];
-  const only = among('only', ['rearguard', ...(before ? ['before'] : rivals)]);
-  const offered = rowsFor(facts).filter(({ others }) => !before || others.includes('before'));
+  const only = among('only', ['rearguard', ...rivals, ...(before ? ['before'] : [])]);
+  const offered = rowsFor(facts);
   const names = among(
     'rows',
     offered.map(({ name }) => name),
   );
   const rows = offered
     .filter(({ name }) => names.includes(name))
-    .map((row) => ({ ...row, other: row.others.find((name) => only.includes(name)) }));
+    .map((row) => ({ ...row, beside: row.others.filter((name) => only.includes(name)) }));
   checkInstalled(facts, rows);
   return { facts, rows, only, json };
 }
@@ -101,7 +101,7 @@ function checkInstalled({ nats: server, redis, before }, rows) {
   if (!server) throw new Error(NO_SERVER);
   if (before && !existsSync(resolve(before, 'dist/node/nats.js')))
     throw new Error(`--before must be a checkout of rearguard that has been built: got ${before}`);
-  if (!rows.some(({ other }) => other === 'bullmq')) return;
+  if (!rows.some(({ beside }) => beside.includes('bullmq'))) return;
   if (!redis) throw new Error(`${NO_REDIS} (or --only rearguard,bare)`);
   if (!existsSync(new URL('../node_modules/bullmq', import.meta.url)))
     throw new Error('BullMQ is not installed: npm ci --prefix bench (or --only rearguard,bare)');

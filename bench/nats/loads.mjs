@@ -73,6 +73,26 @@ export const tiny = (engine, { forMs }) =>
     rate(open, { warmUpMs: 2 * forMs, forMs }, (n) => ({ n, ms: 0 })),
   );
 
+/** Measures the empty calls per second under shared limits: three controllers, with eight callers each. */
+export const limited = (engine, { forMs }, shared, keys) =>
+  session(engine, { slots: DYING_SLOTS }, async (open) => {
+    const pools = open.controllers(3, shared);
+    const callFor = async (ms) => {
+      const startedAt = now();
+      let calls = 0;
+      const caller = async (pool) => {
+        while (now() - startedAt < ms) {
+          const n = calls++;
+          await pool.run({ n, ms: 0 }, { key: keys && n % keys });
+        }
+      };
+      await Promise.all(pools.flatMap((pool) => Array.from({ length: 8 }, () => caller(pool))));
+      return (calls / (now() - startedAt)) * 1_000;
+    };
+    await callFor(2 * forMs);
+    return callFor(2 * forMs);
+  });
+
 /** Measures the share of time in which the slots had a task, with tasks that wait 20 ms. */
 export const twentyMs = (engine) =>
   session(engine, { slots: WAITING_SLOTS }, async (open) => {

@@ -25,12 +25,13 @@ export function printNats(facts, rows, figures) {
     colAligns: ['left', 'right', 'left', 'right', 'right', 'left'],
     style: { head: [], border: [], compact: true },
   });
-  for (const { name, lines, other } of rows) {
+  for (const { name, lines, beside } of rows) {
     const of = (who) => figures.filter(({ engine, row }) => engine === who && row === name);
-    for (const line of lines) {
+    const pairs = lines.flatMap((line) => (beside.length > 0 ? beside : [undefined]).map((other) => [line, other]));
+    for (const [line, other] of pairs) {
       const [ours, theirs] = ['rearguard', other].map((who) => summarize(line, of(who)));
       const ratio = ours.value / theirs.value;
-      const target = other === 'before' ? '' : verdict(line.target, ours.value, ratio);
+      const target = verdict(other === 'before' ? line.floor : line.target, ours.value, ratio);
       table.push([
         line.what,
         ours.cell,

@@ -29,6 +29,11 @@ export const rearguard = (build, delayMs) => ({
         finish = () => pool.close();
         return (task) => pool.run(task);
       },
+      controllers(count, shared) {
+        const pools = Array.from({ length: count }, () => openNatsPool({ ...options, shared }));
+        finish = () => Promise.all(pools.map((pool) => pool.close()));
+        return pools;
+      },
       stored() {
         const tasks = new PassThrough({ objectMode: true });
         const done = solve(

@@ -1,73 +1,90 @@
-// Tests many machines with faults: kills hosts, the controller, the server, or all of them with SIGKILL, restarts them, and checks every result.
-//   npm run chaos:nats -- [--seed 1] [--seeds 10] [--tasks 1000] [--ms 10] [--kills 5] [--slots 8] [--bytes 0] [--without key,rate]
+// Tests many machines with kills and partitions, and checks every result. bench/README.md says what is judged.
+//   npm run chaos:nats -- [--seed 1] [--seeds 20] [--parallel 8] [--faults cut-server,kill-host]
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { findNatsServer, NO_SERVER } from '../../../scripts/nats-server.mjs';
+import Table from 'cli-table3';
+import { NO_SERVER, versionOf } from '../../../scripts/nats-server.mjs';
+import { openNetwork } from './network.mjs';
+import { FAULTS, planOf, settingsOf } from './plan.mjs';
 import { runSeed } from './run.mjs';
-import { FEATURES } from './workload.mjs';
 
-const DEFAULTS = { seed: 1, seeds: 10, tasks: 1_000, ms: 10, kills: 5, slots: 8, bytes: 0 };
+const OPTIONS = {
+  seed: { type: 'string', default: '1' },
+  seeds: { type: 'string', default: '20' },
+  parallel: { type: 'string', default: '8' },
+  faults: { type: 'string', default: FAULTS.join(',') },
+};
 
-const COLUMNS = [
-  'seed',
-  'kills',
-  'seconds',
-  'lost',
-  'duplicates',
-  'out of order',
-  'two of a key',
-  'over a rate',
-  'against priority',
-  'repeated after a kill',
-];
+const chosen = await choose().catch((error) => {
+  console.error(error.message);
+  process.exit(2);
+});
+cleanUpAtExit();
+print(await runAll(chosen));
 
-const options = Object.fromEntries(
-  Object.entries(DEFAULTS).map(([name, number]) => [name, { type: 'string', default: `${number}` }]),
-);
-const { without, ...values } = parseArgs({ options: { ...options, without: { type: 'string' } } }).values;
-const leftOut = without?.split(',') ?? [];
-const features = FEATURES.filter((feature) => !leftOut.includes(feature));
-const settings = Object.fromEntries(Object.entries(values).map(([name, text]) => [name, Number(text)]));
-const wrong = Object.entries(settings).find(([, number]) => !Number.isSafeInteger(number) || number < 0);
-const { version } = findNatsServer();
+/** Checks the options, and that all is there. */
+async function choose() {
+  const { values } = parseArgs({ options: OPTIONS });
+  const [first, count, parallel] = ['seed', 'seeds', 'parallel'].map((name) => {
+    if (/^[1-9]\d*$/.test(values[name])) return Number(values[name]);
+    throw new Error(`--${name} must be a whole number from 1: got ${values[name]}`);
+  });
+  const kinds = values.faults.split(',');
+  if (kinds.some((kind) => !FAULTS.includes(kind)))
+    throw new Error(`--faults takes some of ${FAULTS}: got ${values.faults}`);
+  const seeds = Array.from({ length: count }, (_, at) => settingsOf(first + at));
+  for (const seed of seeds) seed.version = versionOf(seed.bin);
+  if (seeds.some(({ version }) => !version)) throw new Error(NO_SERVER);
+  await (await openNetwork(['trial'])).close();
+  return { seeds, parallel, kinds };
+}
 
-if (wrong) refuse(`--${wrong[0]} must be a whole number from 0: got ${values[wrong[0]]}`);
-else if (leftOut.some((name) => !FEATURES.includes(name)))
-  refuse(`--without takes some of ${FEATURES}: got ${without}`);
-else if (version === undefined) refuse(NO_SERVER);
-else await main();
+/** Processes and namespaces end with this process. Their files are all in one folder. */
+function cleanUpAtExit() {
+  const root = mkdtempSync(join(tmpdir(), 'rearguard-chaos-'));
+  process.env.TMPDIR = root;
+  process.once('exit', () => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+}
 
-async function main() {
-  const { seed, seeds, tasks, ms, kills, slots, bytes } = settings;
-  const aligned = (cells) => cells.map((cell, at) => `${cell}`.padStart(COLUMNS[at].length)).join('  ');
-  console.log(COLUMNS.join('  '));
-  let bad = 0;
-  for (let each = seed; each < seed + seeds; each++) {
-    note(`seed ${each}: ${tasks.toLocaleString('en')} tasks, ${kills} kills`);
-    const run = await runSeed({ seed: each, tasks, ms, kills, slots, bytes, features });
-    note('');
-    if (run.complaints.length > 0) bad++;
-    const { struck, seconds, found, again, complaints } = run;
-    const counts = [found.lost, found.doubled, found.misordered, found.overlapping, found.early, found.outranked].map(
-      ({ length }) => length,
-    );
-    const row = aligned([each, struck, seconds.toFixed(1), ...counts, again]);
-    console.log(`${row}  ${complaints.length === 0 ? 'passed' : 'FAILED'}`);
-    for (const complaint of complaints) console.log(`  → ${complaint}`);
+async function runAll({ seeds, parallel, kinds }) {
+  // Clusters take longest.
+  const waiting = seeds.toSorted((a, b) => b.servers - a.servers);
+  const runs = [];
+  async function oneByOne() {
+    for (let settings = waiting.shift(); settings; settings = waiting.shift()) {
+      const tell = (what) => console.error(`[${runs.length}/${seeds.length}] seed ${settings.seed}: ${what}`);
+      const run = await runSeed(settings, planOf(settings, kinds), tell).catch((error) => ({
+        complaints: [`could not be run: ${error.stack}`],
+      }));
+      runs.push({ ...settings, ...run });
+      tell(run.complaints.length === 0 ? 'passed' : `FAILED: ${run.complaints[0]}`);
+    }
   }
-  const payload = bytes > 0 ? ` and ${bytes.toLocaleString('en')} bytes, there and back` : '';
-  console.log(
-    `\n${tasks.toLocaleString('en')} tasks of ${ms} ms${payload}; features: ${features.join(', ') || 'none'}; 2 hosts with ${slots} slots, nats-server ${version}, Node ${process.version}: ` +
-      (bad === 0 ? `${seeds === 1 ? 'the seed' : `all ${seeds} seeds`} passed` : `${bad} of ${seeds} seeds FAILED`),
-  );
-  process.exitCode = bad === 0 ? 0 : 1;
+  await Promise.all(Array.from({ length: parallel }, oneByOne));
+  return runs.sort((a, b) => a.seed - b.seed);
 }
 
-/** Shows on one line of the terminal what is running. */
-function note(text) {
-  if (process.stderr.isTTY) process.stderr.write(`\r\u001b[2K${text}`);
-}
-
-function refuse(why) {
-  console.error(why);
-  process.exitCode = 2;
+function print(runs) {
+  const seconds = (gap) => (gap ? `${(gap.ms / 1_000).toFixed(1)} s` : '');
+  const table = new Table({
+    head: ['seed', 'of', 'servers', 'with', 'faults', 'tasks', 'came again', 'longest gap', 'after', 'seconds', ''],
+    style: { head: [], border: [], compact: true },
+  });
+  for (const { seed, subject, servers, version, features, struck, tasks, again, gap, ...run } of runs) {
+    const special = features.filter((name) => ['ordered', 'priority', 'key', 'large', 'shared'].includes(name));
+    const setting = [seed, subject, `${servers} × ${version}`, special.join(', ')];
+    const verdict = run.complaints.length === 0 ? 'passed' : 'FAILED';
+    table.push([...setting, struck, tasks, again, seconds(gap), gap?.what, run.seconds?.toFixed(0), verdict]);
+  }
+  console.log(table.toString());
+  const failed = runs.filter(({ complaints }) => complaints.length > 0);
+  for (const { seed, complaints, logs } of failed)
+    console.log([`seed ${seed}${logs ? `, logs in ${logs}` : ''}`, ...complaints].join('\n  → '));
+  const [worst] = runs.filter(({ gap }) => gap).sort((a, b) => b.gap.ms - a.gap.ms);
+  if (worst) console.log(`longest gap: ${seconds(worst.gap)} after ${worst.gap.what}, in seed ${worst.seed}`);
+  console.log(`Node ${process.version}: ${runs.length - failed.length} of ${runs.length} seeds passed`);
+  process.exitCode = failed.length === 0 ? 0 : 1;
 }

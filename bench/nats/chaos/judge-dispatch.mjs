@@ -10,7 +10,9 @@ export function judgeDispatch(settings, lines) {
     const [life, what, id, key, ms, queuedAt] = line.split(' ');
     return { at, life, what, id, key: perKey ? key : id, ms: Number(ms), queuedAt: Number(queuedAt) };
   });
-  const sent = events.filter(({ what }) => what === 'sent');
+  // What a controller hands out after it was cut off for good reaches nobody.
+  const cutAt = new Map(events.filter(({ what }) => what === 'replaced').map(({ life, at }) => [life, at]));
+  const sent = events.filter(({ what, life, at }) => what === 'sent' && !(at > cutAt.get(life)));
   return {
     early: [...earlyIn(sent, rate), ...groups(sent, 'key').flatMap((own) => earlyIn(own, perKey?.rate))],
     outranked: priority ? groups(events, 'life').flatMap((own) => outrankedIn(own, priority)) : [],

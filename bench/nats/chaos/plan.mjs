@@ -1,23 +1,64 @@
-// Plans from a seed what is killed, and when.
-const VICTIMS = ['host', 'controller', 'server', 'all'];
+// Plans from a seed what runs on which servers, and what goes wrong.
+import { CACHED, CACHED_NEWEST } from '../../../scripts/nats-server.mjs';
+import { LIMIT_MS } from './judge-progress.mjs';
+
+/** A `source` is a controller or a publisher, and a `host` is a host or a consumer. */
+export const FAULTS = [
+  'kill-host',
+  'kill-source',
+  'kill-server',
+  'kill-all',
+  'cut-host',
+  'cut-source',
+  'cut-server',
+  'split-server',
+];
+
+/** Work that waits for the end of such a fault is too late. */
+const LONG_MS = LIMIT_MS + 3_000;
+
+const PLAIN = ['retry', 'timeout', 'generators', 'children'];
+const FEATURES = {
+  natsPool: [
+    ['ordered', 'key', 'rate', ...PLAIN],
+    ['priority', 'key', 'rate', ...PLAIN],
+    ['priority', 'large', ...PLAIN],
+    ['shared', 'retry'],
+    ['ordered', 'key', 'large', ...PLAIN],
+  ],
+  queue: [['retry'], ['retry', 'large'], ['retry', 'timeout'], [], ['retry', 'timeout']],
+};
+
+/** Any eight seeds in a row have each subject on each version, with one server and with three. */
+export function settingsOf(seed) {
+  const turn = Math.floor((seed - 1) / 2);
+  const subject = seed % 2 === 1 ? 'natsPool' : 'queue';
+  return {
+    seed,
+    subject,
+    servers: turn % 2 === 0 ? 1 : 3,
+    bin: turn % 4 < 2 ? CACHED : CACHED_NEWEST,
+    features: FEATURES[subject][turn % 5],
+  };
+}
 
 /**
- * A kill comes `afterMs` after the share `progress` of the tasks is done.
- * @returns {{ victim: 'host' | 'controller' | 'server' | 'all', progress: number, afterMs: number, downMs: number, which: number }[]}
+ * Each of `kinds` once, in a random order. One fault is long, and in a cluster so are the partitions of a server.
+ * `share`, from 0 to 1, chooses the victim. A fault that `isHasty` strikes while the run still recovers from the last one.
  */
-export function planOf(seed, kills) {
+export function planOf({ seed, servers }, kinds = FAULTS) {
   const random = seeded(seed);
-  // The first four kills are one of each kind.
-  const unused = [...VICTIMS];
-  return Array.from({ length: kills }, (_, index) => ({
-    victim: unused.splice(Math.floor(random() * unused.length), 1)[0] ?? VICTIMS[Math.floor(random() * 4)],
-    // Every third kill strikes while the run still starts, or recovers from the last one.
-    ...(random() < 1 / 3
-      ? { progress: 0, afterMs: 1_500 * random() }
-      : { progress: (index + random()) / kills, afterMs: 0 }),
-    downMs: 100 + 600 * random(),
-    which: Math.floor(random() * 2),
-  }));
+  const long = ['cut-host', 'cut-source', servers > 1 ? 'kill-server' : 'cut-server'][seed % 3];
+  return kinds
+    .filter((kind) => kind !== 'split-server' || servers > 1)
+    .map((kind) => ({ kind, place: random() }))
+    .sort((a, b) => a.place - b.place)
+    .map(({ kind }) => {
+      const isCut = !kind.startsWith('kill');
+      const isLong = kind === long || (isCut && kind.endsWith('server') && servers > 1);
+      const forMs = isLong ? LONG_MS : isCut ? 1_000 + 7_000 * random() : 100 + 600 * random();
+      return { kind, forMs, isLong, share: random(), afterMs: 1_500 * random(), isHasty: !isCut && random() < 1 / 3 };
+    });
 }
 
 /** Returns a random number generator that repeats its numbers for the same seed (mulberry32). */

@@ -1,7 +1,25 @@
 // The tasks of the chaos run and what must become of them. A task's id is its number, or for a child task `7a` and `7b`.
-export const FEATURES = ['order', 'key', 'rate', 'retry', 'timeout', 'generators', 'children'];
-
 const KEYS = 23;
+/** How long a value takes. */
+export const VALUE_MS = 40;
+export const SLOTS = 4;
+/** More than one host has, and less than two. */
+export const SHARED_CONCURRENCY = 6;
+/** A message of NATS holds 1 MiB. A task of the queue is one message. */
+const LARGE_BYTES = { natsPool: 1_500_000, queue: 900_000 };
+
+let filler;
+
+/** What a task carries, and each of its values carries back. No two pieces of it are alike. */
+export function ballastOf(id, { subject, features }) {
+  if (!features.includes('large') || Number.parseInt(id, 10) % 40 !== 0) return id;
+  filler ??= Array.from({ length: LARGE_BYTES[subject] / 6 }, (_, n) => 100_000 + n).join('');
+  return id + filler;
+}
+
+/** What the consumer of a value writes down. */
+export const outcomeOf = ({ outcome, ballast }, settings) =>
+  ballast === ballastOf(outcome.split('/')[0].replace(/[ab]$/, ''), settings) ? outcome : `${outcome}-damaged`;
 
 export function taskOf(n, { features }) {
   const every = (feature, count) => features.includes(feature) && n % count === count - 1;
@@ -18,18 +36,28 @@ export function taskOf(n, { features }) {
   };
 }
 
-/** `ordered` and `priority` exclude each other, so the seeds take turns. */
-export const isOrdered = ({ features, seed }) => features.includes('order') && seed % 2 === 1;
+export const queueOptionsOf = ({ url, servers, ackWait }) => ({
+  connection: url,
+  name: 'chaos',
+  replicas: servers,
+  ackWait,
+  // Every fault may hit the same task.
+  maxDeliveries: 20,
+});
 
-/** The options of `natsPool` for the features. */
+/** The options of a pool for the features. */
 export function optionsOf(settings) {
+  // To its pool, a task of the queue is a message.
+  const dataOf = (task) => (settings.subject === 'queue' ? task.data : task);
   const retry = { attempts: 10, delay: (attempt) => 30 * attempt, when: ({ message }) => message !== 'for good' };
   const options = {
-    order: isOrdered(settings) ? { ordered: true } : { priority: ({ id }) => Number.parseInt(id, 10) % 3 },
-    key: { key: ({ key }) => key, perKey: { concurrency: 1, rate: { limit: 5, perMs: 100 } } },
-    rate: { rate: { limit: 25, perMs: 100 } },
+    ordered: { ordered: true },
+    priority: { priority: ({ id }) => Number.parseInt(id, 10) % 3 },
+    key: { key: ({ key }) => key, perKey: { concurrency: 1, rate: { limit: 2, perMs: 100 } } },
+    rate: { rate: { limit: 8, perMs: 100 } },
     retry: { retry },
-    timeout: { retry, timeout: ({ hangsOnce }) => (hangsOnce ? 200 + 3 * settings.ms : 60_000) },
+    timeout: { retry, timeout: (task) => (dataOf(task).hangsOnce ? 200 + 3 * VALUE_MS : 60_000) },
+    shared: { shared: { concurrency: SHARED_CONCURRENCY, replicas: settings.servers } },
   };
   return Object.assign({}, ...settings.features.map((feature) => options[feature]));
 }

@@ -1,0 +1,89 @@
+// Machines as network namespaces, each with a cable to one bridge. The bridge has a namespace of its own, so the real
+// network is never touched. A namespace has no name: a process holds it, which ends with this one however that ends.
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+
+const NEEDS =
+  'partitions need Linux with ip (apt-get install iproute2), unshare and nsenter (util-linux), and either root or user namespaces (unshare -Urn true)';
+const NOBODY = '02:00:00:00:00:ff';
+const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
+
+/** Returns a machine for each name. `prefix` is what to put before a command to run it there. */
+export async function openNetwork(names) {
+  const holders = [];
+  let asUser = [];
+  const enter = ({ pid }) => ['nsenter', '--target', `${pid}`, ...asUser, '--net', '--'];
+  const close = () => Promise.all(holders.map((holder) => holder.kill('SIGKILL') && once(holder, 'exit')));
+
+  async function hold(...command) {
+    // `cat` ends when its input does.
+    const holder = spawn(command[0], [...command.slice(1), 'sh', '-c', 'echo; exec cat'], { env });
+    await new Promise((resolve, reject) => {
+      let said = '';
+      holder.stderr.on('data', (text) => {
+        said += text;
+      });
+      holder.stdout.once('data', resolve);
+      holder.once('error', reject).once('close', () => reject(new Error(said.trim())));
+    });
+    holders.push(holder);
+    return holder;
+  }
+
+  try {
+    const hub = await hold('unshare', '--net').catch(() => {
+      asUser = ['--user', '--preserve-credentials'];
+      return hold('unshare', '--map-root-user', '--net');
+    });
+    const ip = (holder, ...lines) => run([...enter(holder), 'ip', '-batch', '-'], `${lines.join('\n')}\n`);
+    await ip(hub, 'link add name hub up type bridge');
+    const places = names.map((name, at) => ({ name, address: `10.0.0.${at + 1}`, mac: `02:00:00:00:00:${10 + at}` }));
+    const machines = await Promise.all(
+      places.map(async ({ name, address, mac }) => {
+        const holder = await hold(...enter(hub), 'unshare', '--net');
+        const plug = `link set dev ${name} master hub up`;
+        await ip(hub, `link add name ${name} type veth peer name eth0 address ${mac} netns ${holder.pid}`, plug);
+        const neighbour = (other, to = other.mac) =>
+          `neighbour replace ${other.address} lladdr ${to} dev eth0 nud permanent`;
+        await ip(
+          holder,
+          'link set dev lo up',
+          'link set dev eth0 up',
+          `address add ${address}/24 dev eth0`,
+          // Otherwise ARP would fail behind a partition, and tell the sender of it.
+          ...places.map((other) => neighbour(other)),
+        );
+        return {
+          name,
+          address,
+          mac,
+          prefix: enter(holder),
+          /** The link stays up, and all packets to and from the machine are dropped without a word. */
+          cut: () => ip(hub, `link set dev ${name} nomaster`),
+          heal: () => ip(hub, plug),
+          /** Drops, or passes again, what this machine sends to some others. */
+          drop: (others) => ip(holder, ...others.map((other) => neighbour(other, NOBODY))),
+          pass: (others) => ip(holder, ...others.map((other) => neighbour(other))),
+          /** The JSON that a port of this machine serves, or `{}`. */
+          ask: (port, path) =>
+            run([...enter(holder), 'bash', '-c', GET, address, `${port}`, path])
+              .then(({ stdout }) => JSON.parse(stdout.slice(stdout.indexOf('\r\n\r\n'))))
+              .catch(() => ({})),
+        };
+      }),
+    );
+    return { machines: Object.fromEntries(machines.map((machine) => [machine.name, machine])), close };
+  } catch (cause) {
+    await close();
+    throw new Error(`${NEEDS}: ${cause.message}`, { cause });
+  }
+}
+
+const GET = 'exec 3<>"/dev/tcp/$0/$1" && printf "GET %s HTTP/1.0\\r\\n\\r\\n" "$2" >&3 && exec cat <&3';
+
+function run([command, ...args], input) {
+  const done = promisify(execFile)(command, args, { env, timeout: 20_000 });
+  done.child.stdin.on('error', () => undefined).end(input);
+  return done;
+}

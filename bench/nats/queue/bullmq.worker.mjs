@@ -1,0 +1,1 @@
+export default async ({ data }) => data.n;

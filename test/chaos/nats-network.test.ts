@@ -1,0 +1,27 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { openNetwork } from '../../bench/nats/chaos/network.mjs';
+
+test('a machine that is cut off answers nothing, not even that a port is closed', async () => {
+  const { machines, close } = await openNetwork(['here', 'there']);
+  onTestFinished(async () => void (await close()));
+  const { here, there } = machines;
+  const knock = (seconds: number) => {
+    const [command, ...args] = [
+      ...here.prefix,
+      'timeout',
+      `${seconds}`,
+      'bash',
+      '-c',
+      `: </dev/tcp/${there.address}/1`,
+    ];
+    return promisify(execFile)(command, args).catch(({ code }) => (code === 124 ? 'silence' : 'refused'));
+  };
+
+  expect(await knock(60)).toBe('refused');
+  await there.cut();
+  expect(await knock(1)).toBe('silence');
+  await there.heal();
+  expect(await knock(60)).toBe('refused');
+});
