@@ -1,4 +1,4 @@
-// Writes the speed table and charts into docs/start/comparison.md, from the measurements of `npm run bench -- --save docs/charts/bench.json`.
+// Writes the speed table and charts into docs/start/comparison.md, from the measurements of `npm run bench -- --all --save docs/charts/bench.json`.
 //   node scripts/speed-table.mjs
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
@@ -82,7 +82,9 @@ export function withSpeed(page) {
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   if (!existsSync(MEASURED)) {
-    console.error('There is no docs/charts/bench.json: run `npm run bench -- --save docs/charts/bench.json` first.');
+    console.error(
+      'There is no docs/charts/bench.json: run `npm run bench -- --all --save docs/charts/bench.json` first.',
+    );
     process.exit(1);
   }
   writeFileSync(PAGE, withSpeed(readFileSync(PAGE, 'utf8')));

@@ -78,7 +78,7 @@ function named(option, text, all) {
   return refuse(`--${option} must be some of ${all.map(({ name }) => name).join(', ')}: got ${unknown}`);
 }
 
-const OUR_OWN = new Set(['rearguard', 'hand', 'hand-batched', 'python']);
+const OUR_OWN = new Set(['no-pool', 'rearguard', 'hand', 'hand-batched', 'python']);
 
 const isInstalled = (loads) =>
   loads.every(({ contestants }) =>

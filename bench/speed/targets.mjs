@@ -125,6 +125,9 @@ export const judge = (loads, targets) =>
       }),
   );
 
+const VERDICTS = { true: 'yes', false: 'NO' };
+
+/** A row without `holds` is a figure that has no target. */
 export function printTargets(targets) {
   if (targets.length === 0) return;
   const table = new Table({
@@ -132,7 +135,9 @@ export function printTargets(targets) {
     colAligns: ['left', 'left', 'left', 'left'],
     style: { head: [], border: [], compact: true },
   });
-  for (const { load, required, text, holds } of targets) table.push([load, required, text, holds ? 'yes' : 'NO']);
+  for (const { load, required, text, holds } of targets)
+    table.push([load.replaceAll('`', ''), required, text, VERDICTS[holds] ?? '']);
   const held = targets.filter(({ holds }) => holds).length;
-  console.log(`targets: ${held} of ${targets.length} hold\n${table}`);
+  const missed = targets.filter(({ holds }) => holds === false).length;
+  console.log(`targets: ${held} of ${held + missed} hold\n${table}`);
 }

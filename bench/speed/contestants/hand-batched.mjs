@@ -6,7 +6,7 @@ export async function open({ size, setting: { batch, inFlight } }) {
   return { stream: streamOver(threads, batch, inFlight), close };
 }
 
-const streamOver = (threads, batch, inFlight) => (tasks, take) =>
+export const streamOver = (threads, batch, inFlight) => (tasks, take) =>
   new Promise((resolve) => {
     const source = tasks[Symbol.iterator]();
     let underWay = 0;

@@ -1,0 +1,12 @@
+/** For each job, what turns a result into a whole number. All contestants must come to the same sum of those. */
+export const WEIGHTS = {
+  ast: (tree) => tree.body.length + tree.loc.end.line,
+  rows: ({ size, first }) => size.words + first.length,
+  hash: (digest) => digest.charCodeAt(0),
+  gzip: (bytes) => bytes.length,
+  minify: ({ code, map }) => code.length + map.length,
+  csv: (records) => records.length * Object.keys(records.at(-1)).length,
+  '1ms': (a) => a,
+  '64kB': ({ a, payload }) => a + payload[65_535],
+  records: ({ name, total, isDue }) => name.length + 4 * total + Number(isDue),
+};
