@@ -43,7 +43,16 @@ export const USES = {
   ],
   'Watch a pool': ['PoolStatus', 'showProgress', 'report', 'trace', 'serveBoard', 'rearguard/otel'],
   'Resume a job': ['rearguard/journal'],
-  'Use many machines': ['natsPool', 'openNatsPool', 'serveWorkers', 'WorkerHost', 'HostsOf', 'rearguard/nats'],
+  'Use many machines': [
+    'openNatsQueue',
+    'NatsQueue',
+    'natsPool',
+    'openNatsPool',
+    'serveWorkers',
+    'WorkerHost',
+    'HostsOf',
+    'rearguard/nats',
+  ],
   'Come from threads.js': ['rearguard/threads'],
   'Test and bundle': ['rearguard/testing', 'bundleWorkers'],
 };
@@ -70,7 +79,7 @@ export const OPTION_TOPICS = {
   Failures: ['retry', 'timeout', 'grace', 'deadLetters', 'maxAttempts', 'rerun', 'journal'],
   Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes', 'overflow', 'onDropped'],
   Scheduling: ['priority', 'rate', 'key', 'perKey', 'id', 'affinity', 'patience', 'on', 'window', 'policies'],
-  Messages: ['payload', 'transferTask', 'batch', 'chunk', 'checkClones'],
+  Messages: ['payload', 'transferTask', 'batch', 'chunk', 'serializer', 'checkClones'],
   'Threads and processes': ['isolation', 'name', 'logs', 'env', 'execArgv', 'cwd', 'resourceLimits'],
   'Starting and stopping': [
     'recycle',

@@ -19,7 +19,7 @@ const withoutServer = (...args: string[]): Promise<Ending> =>
 describe('the census over many machines', () => {
   test('says how to get a server where there is none', async () => {
     const { code, stdout, stderr } = await withoutServer();
-    expect(stderr).toMatch(/^rearguard server: found no nats-server .*: install it .*\n$/);
+    expect(stderr).toMatch(/^rearguard server: found no nats-server .*: name another one.*\n$/);
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   });
 

@@ -31,13 +31,16 @@ const NAMES: Record<string, readonly string[]> = {
   'rearguard/worker': ['exposeSolver', 'transfer'],
   'rearguard/testing': [],
   'rearguard/terminal': ['showProgress'],
-  'rearguard/report': ['report', 'trace'],
+  'rearguard/report': ['report', 'trace', 'serveBoard'],
   'rearguard/journal': ['fileJournal', 'readJournal', 'JournalError'],
 };
 /** What to install for the entry points that need packages of their own. */
 const OPTIONAL = [
   ['rearguard/otel', 'needs a package that is not installed: npm install @opentelemetry/api'],
-  ['rearguard/nats', 'needs a package that is not installed: npm install @nats-io/transport-node'],
+  [
+    'rearguard/nats',
+    'needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream @nats-io/kv',
+  ],
 ] as const;
 
 /** How a program loads the package, with options for Node. Jest cannot require ES modules either. */
@@ -232,10 +235,10 @@ describe('without the packages that an optional part needs', () => {
       nodePaths: [join(ROOT, 'node_modules')],
     });
     const included = Object.keys(metafile.inputs).join('\n');
-    for (const name of ['@opentelemetry/api', '@nats-io/transport-node']) {
+    for (const name of ['@opentelemetry/api', '@nats-io/transport-node', '@nats-io/jetstream']) {
       expect(included).toContain(`node_modules/${name}/`);
     }
-    expect(included).not.toMatch(/require-packages|peers\/(opentelemetry|nats-client|rxjs\.cjs)/);
+    expect(included).not.toMatch(/require-packages|peers\/(opentelemetry|nats-|rxjs\.cjs)/);
   });
 });
 

@@ -1,4 +1,5 @@
-import { type HostsOf, natsPool, serveBoard } from 'rearguard/nats';
+import { type HostsOf, natsPool } from 'rearguard/nats';
+import { serveBoard } from 'rearguard/report';
 import { lastValueFrom, max } from 'rxjs';
 
 const TOTAL = 1_000;

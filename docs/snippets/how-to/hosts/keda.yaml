@@ -19,7 +19,13 @@ spec:
             - --name=primes
             - --worker=primes.worker.js
             - --connection=nats://nats:4222
+            - --user=host
+            - --inbox-prefix=_INBOX_host
             - --size=4
+          env:
+            - name: NATS_PASSWORD
+              valueFrom:
+                secretKeyRef: { name: nats-host, key: password }
           resources:
             limits: { cpu: "4", memory: 1Gi }
 ---

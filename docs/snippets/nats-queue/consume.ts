@@ -1,0 +1,15 @@
+import { type WorkerOf, workerPool } from 'rearguard';
+import { openNatsQueue } from 'rearguard/nats';
+import { lastValueFrom } from 'rxjs';
+
+const queue = openNatsQueue<string>({ connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222', name: 'texts' });
+const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+
+const counts$ = workerPool({
+  ...queue.consume({ untilEmpty: true }),
+  worker,
+  // Save the result here. The task is acknowledged afterwards.
+  processResult: (words, message) => console.log(`${message.data}: ${words}`),
+});
+await lastValueFrom(counts$, { defaultValue: undefined });
+await queue.close();

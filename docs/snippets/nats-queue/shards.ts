@@ -1,0 +1,20 @@
+import { openPool, type WorkerOf } from 'rearguard';
+import { openNatsQueue } from 'rearguard/nats';
+import { lastValueFrom, merge } from 'rxjs';
+
+const connection = process.env.NATS_URL ?? 'nats://127.0.0.1:4222';
+const shards = [0, 1, 2].map((shard) => openNatsQueue<string>({ connection, name: `texts-${shard}` }));
+
+// Publishers spread their tasks over the shards.
+const texts = ['one', 'two words', 'now three words'];
+await Promise.all(texts.map((text, at) => shards[at % shards.length]?.add(text)));
+
+// One pool consumes them all, and they share its workers.
+const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+const pool = openPool(worker);
+const streams = shards.map((shard) => {
+  const { scheduler, ...hooks } = shard.consume({ untilEmpty: true });
+  return pool.solve(scheduler, { ...hooks, processResult: (words, { data }) => console.log(`${data}: ${words}`) });
+});
+await lastValueFrom(merge(...streams), { defaultValue: undefined });
+await Promise.all([pool.close(), ...shards.map((shard) => shard.close())]);
