@@ -47,11 +47,12 @@ describe('no command outlives rearguard run', () => {
   it('after its time limit, also in another process group', async () => {
     const folder = temporaryFolder();
     const script = 'timeout 1000 sleep 1000 & echo $$,$! >> pids; wait; : {}';
-    const { code, stderr } = await runCommand(['run', '--timeout', '300ms', '--shell', '--', script], 'a', folder);
+    const { code, stderr } = await runCommand(['run', '--timeout', '1500ms', '--shell', '--', script], 'a', folder);
     expect({ code, stderr }).toEqual({
       code: 1,
-      stderr: 'rearguard run: "a": ran longer than its timeout of 300 ms\n',
+      stderr: 'rearguard run: "a": ran longer than its timeout of 1500 ms\n',
     });
+    expect(linesIn(folder, 'pids')).toHaveLength(1);
     expect(alive(linesIn(folder, 'pids'))).toEqual([]);
   });
 

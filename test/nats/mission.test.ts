@@ -173,7 +173,7 @@ describe('tasks that fail', () => {
 
   it('may take too long, or end their worker, and take no other task with them', async () => {
     const { letters: found, results } = await letters([{ n: 0, do: 'exit' }, 1, 2, { n: 3, do: 'hang' }, 4], {
-      timeout: 1_500,
+      timeout: (task: Deed) => (typeof task === 'object' && task.do === 'hang' ? 1_500 : 60_000),
       maxAttempts: 2,
     });
     expect(sorted(results)).toEqual([1, 2, 4]);

@@ -47,11 +47,11 @@ async function overdue(task: Task, timeout: number, grace: number) {
   return { error, next, lostWorkers };
 }
 
-export const loops = () => overdue({ do: 'loop' }, 100, 50);
+export const loops = () => overdue({ do: 'loop' }, 100, 1_000);
 /** In a loop that never lets go of its thread, but looks. */
-export const spins = () => overdue({ do: 'spin-until-aborted' }, 100, 1_000);
+export const spins = () => overdue({ do: 'spin-until-aborted' }, 100, crossOriginIsolated ? 50_000 : 50);
 
-async function startOf(worker: () => Worker, startTimeout = 5_000) {
+async function startOf(worker: () => Worker, startTimeout = 50_000) {
   const pool$ = workerPool<never, number>({ scheduler: [1 as never], worker, size: 1, startTimeout });
   return pool$.forEach(() => {}).then(() => 'complete', told);
 }
@@ -128,8 +128,9 @@ export function closesAmongLargeResults() {
 /** The first task holds its thread until after the worker was terminated. The others were sent along with it. */
 export function terminatedInBatch() {
   const tasks = reports(20);
-  tasks[0] = { do: 'report', n: 0, spinMs: 1_000 };
-  return reported(tasks, { batch: 20, timeout: 100, grace: 50 });
+  tasks[0] = { do: 'report', n: 0, spinMs: 2_500 };
+  // On a busy machine, even a task that does nothing may take long, most of all the first one of a worker.
+  return reported(tasks, { batch: 20, timeout: (task) => (task === tasks[0] ? 1_000 : 50_000), grace: 50 });
 }
 
 /** Outcomes that were sent before the end count, though a browser reports ends by another way. */

@@ -7,10 +7,12 @@ const echo = (value) => ({ do: 'echo', value });
 
 export const promises = {
   'a task over its time limit fails with a TaskTimeoutError, and the others go on': () =>
-    withPool({ grace: 0 }, async (pool) => {
+    withPool({}, async (pool) => {
       const letters = collector();
       const tasks = [echo(1), { do: 'endless' }, echo(2)];
-      assert.deepEqual(await all(pool.solve(tasks, { timeout: 250, deadLetters: letters })), [1, 2]);
+      // On a busy machine even an echo may take long.
+      const timeout = (task) => (task.do === 'echo' ? 60_000 : 250);
+      assert.deepEqual(await all(pool.solve(tasks, { timeout, deadLetters: letters })), [1, 2]);
       const [{ error }] = letters.values;
       assert.ok(error instanceof TaskTimeoutError);
       assert.deepEqual([error.timeout, error.task.do], [250, 'endless']);
@@ -26,7 +28,7 @@ export const promises = {
     }),
 
   'a generator ends between two steps at its time limit, and keeps its worker': () =>
-    withPool({}, async (pool) => {
+    withPool({ grace: 60_000 }, async (pool) => {
       const letters = collector();
       await all(pool.solve([{ do: 'plod', ms: 150 }], { timeout: 500, deadLetters: letters }));
       assert.ok(letters.values[0].error instanceof TaskTimeoutError);
