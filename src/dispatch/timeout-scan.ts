@@ -98,7 +98,8 @@ class TimeoutScan<T extends TimedTask> implements TimeoutScanResult<T> {
       else if (entry.timeout === undefined) return;
       // Without a lease block, a task counts as started when it was handed out.
       else if (!running) this.scanTask(worker, lease, entry, entry.timeout, this.now - entry.leasedAt);
-      else if (runningLease?.waits) this.checkAgainAt(this.now + Math.max(10, entry.timeout / 8));
+      else if (runningLease?.waitsAfterMs !== undefined)
+        this.scanWaiting(worker, lease, entry, entry.timeout, runningLease.waitsAfterMs);
       else if (runningLease) this.scanTask(worker, lease, entry, entry.timeout, elapsedMs(runningLease, this.now));
       else if (running.length > 0) this.checkAgainAt(this.now + entry.timeout);
       else this.scanStarved(worker, entry, entry.timeout);
@@ -110,6 +111,12 @@ class TimeoutScan<T extends TimedTask> implements TimeoutScanResult<T> {
     if (left > 0) this.checkAgainAt(this.now + left);
     else if (this.isSuspended()) this.checkAgainAt(this.now + SUSPENDED_MS);
     else this.expired.push({ worker: worker.id, lease, task, ranMs });
+  }
+
+  /** Handles a task that waits for credit. If its worker shares a processor with this thread, every check finds it so. */
+  private scanWaiting(worker: TimedWorker<T>, lease: LeaseId, task: T, timeout: number, ranMs: number): void {
+    if (ranMs < timeout) this.checkAgainAt(this.now + Math.max(10, timeout / 8));
+    else this.scanTask(worker, lease, task, timeout, ranMs);
   }
 
   /**

@@ -31,9 +31,9 @@ export function markEnded(block: LeaseBlock | undefined, place: number): void {
   if (block) block[place * CELLS] = 0;
 }
 
-/** Pauses the running time of the lease in a place. */
-export function pauseTimer(block: LeaseBlock | undefined, place: number): void {
-  if (block) Atomics.store(block, place * CELLS + WAITS, 1);
+/** Pauses the running time of the lease in a place, which has run for `ranMs`. */
+export function pauseTimer(block: LeaseBlock | undefined, place: number, ranMs: number): void {
+  if (block) Atomics.store(block, place * CELLS + WAITS, Math.max(0, ranMs) + 1);
 }
 
 /** Resumes the running time of the lease in a place, after a pause of `ms`. */

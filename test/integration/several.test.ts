@@ -111,7 +111,7 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     pool = open();
     const log = newLog();
     const controller = new AbortController();
-    const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 400 } : { signal: controller.signal };
+    const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 100 } : { signal: controller.signal };
     const failed = all(pool.solve([{ way, log }], options)).catch((error: Error) => error.name);
     await waitUntil(() => (log[0] as number) > 100);
     if (by === 'signal') controller.abort();

@@ -3,8 +3,8 @@ import type { SharedMemory } from './shared-memory.js';
 
 /**
  * A few integers that a worker and its link share. Each place has six cells: the tag of the running lease
- * (0 if there is none), its start time, the tag of a lease that is to be aborted, whether the running lease waits for credit,
- * and the tag of a lease with its latest credit.
+ * (0 if there is none), its start time, the tag of a lease that is to be aborted, 1 more than the ms that the running lease
+ * has run if it waits for credit (else 0), and the tag of a lease with its latest credit.
  * The block outlives the worker, so the link can tell which tasks were running when the worker died.
  * Both sides can use it while the worker runs a loop that receives no messages.
  */
@@ -15,8 +15,8 @@ export interface RunningLease {
   readonly tag: number;
   /** Start time in milliseconds of the pool's clock, rounded up and truncated to 32 bits. Use `elapsedMs` to read it. */
   readonly since: number;
-  /** Set while the lease waits for credit. Its running time is paused then. */
-  readonly waits?: true;
+  /** Set while the lease waits for credit: its running time in ms, which stands still. */
+  readonly waitsAfterMs?: number;
 }
 
 /** Number of cells for each place. The constants below are offsets in them; the tag is at 0. */
@@ -57,9 +57,9 @@ export function runningLeases(block: LeaseBlock | undefined): RunningLease[] | u
   for (let at = 0; at < block.length; at += CELLS) {
     const tag = Atomics.load(block, at);
     if (tag === 0) continue;
-    const waits = Atomics.load(block, at + WAITS) !== 0;
+    const waits = Atomics.load(block, at + WAITS);
     const since = block[at + SINCE] as number;
-    running.push(waits ? { tag, since, waits } : { tag, since });
+    running.push(waits ? { tag, since, waitsAfterMs: waits - 1 } : { tag, since });
   }
   return running;
 }

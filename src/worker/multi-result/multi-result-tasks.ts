@@ -66,6 +66,7 @@ export class MultiResultTasks {
     const { env, runner, emitters } = this;
     const { lease } = task;
     let waitingSince = 0;
+    let waitedMs = 0;
     let given = 0;
     return {
       now: () => env.now(),
@@ -88,8 +89,13 @@ export class MultiResultTasks {
       waits(isWaiting) {
         if (isWaiting) {
           waitingSince = env.now();
-          pauseTimer(task.worker.block, task.place);
-        } else resumeTimer(task.worker.block, task.place, env.now() - waitingSince);
+          pauseTimer(task.worker.block, task.place, waitingSince - task.startedAt - waitedMs);
+        } else {
+          // The block holds whole ms, and most waits are shorter. So their sum is rounded, not each of them.
+          const before = Math.ceil(waitedMs);
+          waitedMs += env.now() - waitingSince;
+          resumeTimer(task.worker.block, task.place, Math.ceil(waitedMs) - before);
+        }
         task.worker.leaseFile?.save();
       },
       ended() {

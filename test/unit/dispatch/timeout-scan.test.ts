@@ -62,9 +62,15 @@ describe('what is due', () => {
   });
 
   test('is no task that waits for credit, which is looked at again soon', () => {
-    const waiting: RunningLease = { ...running(0, 5_000), waits: true };
+    const waiting: RunningLease = { ...running(0, 5_000), waitsAfterMs: 7 };
     expect(look(planned(800), [waiting])).toMatchObject({ expired: [], unresponsive: [], nextAt: NOW + 100 });
     expect(look(planned(8), [waiting])).toMatchObject({ expired: [], nextAt: NOW + 10 });
+  });
+
+  test('is a task that has run as long as it may, and waits for credit now', () => {
+    expect(look(planned(100), [{ ...running(0, 5_000), waitsAfterMs: 100 }])).toMatchObject({
+      expired: [{ lease: 0, ranMs: 100 }],
+    });
   });
 
   test('is looked at again when the one that runs will have run its time', () => {

@@ -34,11 +34,11 @@ describe('what runs', () => {
   test('does not grow older while it waits for credit', () => {
     const block = shared(2);
     markBegun(block, 1, 7, 100);
-    pauseTimer(block, 1);
-    expect(runningLeases(block)).toEqual([{ tag: tagOf(7), since: 100, waits: true }]);
+    pauseTimer(block, 1, 20.9);
+    expect(runningLeases(block)).toEqual([{ tag: tagOf(7), since: 100, waitsAfterMs: 20 }]);
     resumeTimer(block, 1, 50.7);
     expect(runningLeases(block)).toEqual([{ tag: tagOf(7), since: 150 }]);
-    pauseTimer(block, 1);
+    pauseTimer(block, 1, 30);
     markBegun(block, 1, 8, 300);
     expect(runningLeases(block)).toEqual([{ tag: tagOf(8), since: 300 }]);
   });
@@ -47,7 +47,7 @@ describe('what runs', () => {
     markBegun(undefined, 0, 1, 0);
     markAborted(undefined, [1]);
     markEnded(undefined, 0);
-    pauseTimer(undefined, 0);
+    pauseTimer(undefined, 0, 1);
     resumeTimer(undefined, 0, 1);
     expect(runningLeases(undefined)).toBeUndefined();
     expect(isAborted(undefined, 0, 1)).toBe(false);

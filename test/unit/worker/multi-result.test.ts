@@ -286,15 +286,28 @@ describe('credit', () => {
     expect(said(worker)).toEqual(['0.']);
   });
 
+  it('counts none of many waits that are shorter than a millisecond', async () => {
+    const worker = new WorkerByHand(() => new Log().numbers(100)).start();
+    worker.now = 10;
+    worker.receive(task(0, 'a', 1));
+    await play(worker);
+    for (let until = 2; until < 42; until++) {
+      worker.now += 0.25;
+      worker.receive(credit(0, until));
+      await play(worker);
+    }
+    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 20, waitsAfterMs: 0 }]);
+  });
+
   it('stands its time still while it waits for it', async () => {
     const worker = new WorkerByHand(() => new Log().numbers(2)).start();
     worker.now = 10;
     worker.receive(task(0, 'a', 1));
     await play(worker);
-    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 10, waits: true }]);
+    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 10, waitsAfterMs: 0 }]);
     worker.now = 500;
     worker.receive(credit(0, 2));
-    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 500, waits: true }]);
+    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 500, waitsAfterMs: 0 }]);
     worker.receive(credit(0, 3));
     expect(runningLeases(worker.block)).toEqual([]);
     await play(worker);
