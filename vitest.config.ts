@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { plainExports } from './test/support/plain-exports.js';
 import { LARGE_WORLDS, NEED_OWN_PROCESS, QUICK_FOLDERS, tier } from './test/support/tiers.js';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
@@ -26,6 +27,7 @@ export const alias = [
 ];
 
 export default defineConfig({
+  plugins: [plainExports()],
   resolve: { alias },
   test: {
     ...tier('quick', { stuckMinutes: 5 }),

@@ -2,6 +2,7 @@
 import { defineConfig } from 'vitest/config';
 import { CACHED, CACHED_NEWEST } from '../scripts/nats-server.mjs';
 import { alias } from '../vitest.config.js';
+import { plainExports } from './support/plain-exports.js';
 import { fullSize, ROOT, tier } from './support/tiers.js';
 
 /** The oldest server that is supported runs all of these, and the newest runs the faults. */
@@ -12,6 +13,7 @@ const onServer = (name: string, server: string, ...include: string[]) => ({
 
 export default defineConfig({
   root: ROOT,
+  plugins: [plainExports()],
   resolve: { alias },
   test: {
     ...tier('deep', { setup: 'test/support/nats/download.ts', stuckMinutes: 20 }),
