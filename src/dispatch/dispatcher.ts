@@ -3,7 +3,8 @@ import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
-import { decodeWith, encodeToKeep } from '../base/serialization/serializer.js';
+import { encodeToKeep } from '../base/serialization/pack-values.js';
+import { decodeWith, encodeWith } from '../base/serialization/serializer.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
@@ -42,6 +43,7 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   sick?(worker: WorkerId, error: unknown): void;
   warn?(message: string): void;
   readonly serializer?: PoolSerializer | undefined;
+  readonly checkClones?: boolean | undefined;
   /** Called if a policy cannot go on, or cannot be loaded. It must cancel all feeds. */
   failed?(error: unknown): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
@@ -115,9 +117,10 @@ export class Dispatcher {
   }
 
   /** Returns what travels to the worker. @throws what the options `payload` and `serializer` throw */
-  payloadOf({ feed, value }: Task): unknown {
+  payloadOf({ feed, value, moved }: Task): unknown {
     const payload = this.feeds.get(feed)?.payload;
-    return encodeToKeep(this.serializer, payload ? payload(value) : value);
+    // What is moved must not be copied. Its task travels alone.
+    return (moved ? encodeWith : encodeToKeep)(this.serializer, payload ? payload(value) : value, this.config);
   }
 
   open(config: FeedConfig, ports: FeedPorts): void {

@@ -178,6 +178,31 @@ it.each<[string, Serializer]>([
   expect(await pool.map(tasks)).toEqual(tasks);
 });
 
+describe('bytes that it writes over', () => {
+  const scratch = Buffer.alloc(64);
+  const text = (bytes: ArrayBufferLike) => JSON.parse(Buffer.from(bytes).toString());
+  it.each<[string, unknown, Serializer['decode']]>([
+    ['inside an object', { version: 1, scratch }, (data: { scratch: Buffer }) => text(data.scratch.buffer)],
+    ['a DataView', new DataView(scratch.buffer), (data: DataView) => text(data.buffer)],
+    ['an ArrayBuffer', scratch.buffer, text],
+  ])('may be %s', async (_, data, decode) => {
+    const serializer = { encode: (value: unknown) => scratch.fill(' ').write(JSON.stringify(value)) && data, decode };
+    const worker = inlineWorker((task: number) => task, { serializer });
+    await using pool = openPool(worker, { size: 1, batch: 4, serializer });
+    const tasks = [...Array(12).keys()];
+    expect(await pool.map(tasks)).toEqual(tasks);
+  });
+});
+
+it('what it leaves as it is can be moved, and is checked', async () => {
+  const serializer: Serializer = { encode: (value) => [value], decode: ([value]: unknown[]) => value };
+  const worker = inlineWorker((port: unknown) => (port as { close(): void }).close(), { serializer });
+  await using pool = openPool(worker, { size: 1, serializer, checkClones: true });
+  const { port1 } = new MessageChannel();
+  await pool.run(port1, { transfer: [port1] });
+  await expect(pool.run(new Money(1))).rejects.toThrow('task[0] is a Money');
+});
+
 it('msgpackr changes what the guide says', () => {
   const trip = (value: unknown, packr = serializer) => packr.decode(Buffer.from(packr.encode(value)));
   const ring: unknown[] = [{}];
@@ -230,7 +255,9 @@ describe('a pool and a worker that disagree', () => {
 
   it('both refuse what is no serializer', () => {
     const later = { ...json, encode: async () => '' };
-    expect(() => openPool(file, { serializer: later })).toThrow('serializer must encode any plain data, at once');
+    expect(() => openPool(file, { serializer: later })).toThrow(
+      'serializer must encode any plain data, at once',
+    );
     const wrong = { serialize, deserialize } as never;
     expect(() => openPool(file, { serializer: wrong })).toThrow('an object with the functions encode and decode');
     expect(() => exposeSolver(String, { serializer: wrong })).toThrow('an object with the functions encode and decode');

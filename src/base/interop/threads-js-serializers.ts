@@ -53,7 +53,12 @@ export function threadsJsSerializer(
   const argument = (value: unknown): unknown => serialize(unwrapped(value));
   return {
     isThreadsJs: true,
-    encode: (task) => (spread && Array.isArray(task) ? task.map(argument) : argument(task)),
+    encode(task) {
+      if (!spread || !Array.isArray(task)) return argument(task);
+      const made = task.map(argument);
+      // A new list would be copied once more.
+      return made.every((each, at) => each === task[at]) ? task : made;
+    },
     decode: deserialize,
   };
 }

@@ -22,9 +22,3 @@ export const decodeWith = (serializer: Serializer | undefined, data: unknown): u
 /** Copies bytes that an encoder may write over. The `slice` of a `Buffer` would not. */
 export const keptBytes = (data: unknown): unknown =>
   ArrayBuffer.isView(data) && 'length' in data ? Uint8Array.prototype.slice.call(data) : data;
-
-/** Like `encodeWith`, for data that waits while other values are encoded. */
-export function encodeToKeep(serializer: Serializer | undefined, value: unknown): unknown {
-  const data = encodeWith(serializer, value);
-  return data === value ? data : keptBytes(data);
-}

@@ -2,7 +2,7 @@ import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import type { Restored } from '../../../base/contract/source.js';
 import type { Inherited, Task } from '../../../base/contract/task.js';
-import { encodeToKeep } from '../../../base/serialization/serializer.js';
+import { encodeToKeep } from '../../../base/serialization/pack-values.js';
 import { eta } from '../../../pool/extension.js';
 import { decodeFailure, encodeFailure } from '../../journal/format/failure-codec.js';
 import type { JournalEntries } from '../controller/journal-port.js';
@@ -150,7 +150,7 @@ export class RunJournal implements ReceiptEvents {
 
   born(parent: Task, children: readonly Task[]): void {
     const name = this.nameOf(parent);
-    const values = children.map(({ value }) => encodeToKeep(this.config.options.serializer, value));
+    const values = children.map(({ value }) => encodeToKeep(this.config.options.serializer, value, {}));
     const names = this.ledger.addChildren(name, this.families.get(name) ?? `${name}`, values);
     for (const [at, child] of children.entries()) this.origins.set(child, { name: names[at] as string });
   }
