@@ -304,6 +304,22 @@ describe('a journal', () => {
     }
   });
 
+  it('goes on after a task that has failed because it cannot be decoded', async () => {
+    const path = join(temporaryFolder(), 'orders.jsonl');
+    const scheduler = (from: number) => [new Fuse(1), 7].map((value) => ({ way: 'result', value })).slice(from);
+    await all(run(path, { scheduler }));
+    const letters: DeadLetter<unknown>[] = [];
+    expect(await all(run(path, { scheduler, deadLetters: (each: never) => letters.push(each) }))).toEqual([7]);
+    expect(letters).toMatchObject([{ task: "{ way: 'result', value: Fuse { left: 1 } }" }]);
+  });
+
+  it('says that the serializer cannot decode a stored result', async () => {
+    const path = join(temporaryFolder(), 'orders.jsonl');
+    const worker = inlineWorker(() => new Fuse(3), { serializer });
+    await all(run(path, { worker }));
+    await expect(all(run(path, { worker }))).rejects.toThrow('the serializer cannot decode a value in the journal');
+  });
+
   it('keeps the instances in child tasks that are still open', async () => {
     const path = join(temporaryFolder(), 'orders.jsonl');
     const scheduler = (from: number) => tasks.slice(3 + from);

@@ -4,7 +4,7 @@ import type { Serializer } from '../../../base/serialization/serializer.js';
 import { finish } from './checksum.js';
 import { encodeFailure } from './failure-codec.js';
 import { sizeWith } from './outcome-texts.js';
-import { toText } from './value-text.js';
+import { fromText, toText } from './value-text.js';
 
 /*
  * One record a line, each a JSON object. The first property says what it is:
@@ -68,12 +68,18 @@ export function failureText(
   at: number,
   serializer?: Serializer,
 ): string {
+  const stored = (): string => {
+    const text = toText(task, serializer);
+    // The task may have failed because it cannot be decoded. Later runs must still be able to read its record.
+    fromText(JSON.parse(text), serializer);
+    return text;
+  };
   const described = (): string => inspect(task, { breakLength: Number.POSITIVE_INFINITY, customInspect: false });
   const cut = (): FailedAttempt => ({ ...last, logs: undefined, error: new Error(last.error.message.slice(0, 1000)) });
   for (const text of [
-    () => wholeFailureText(toText(task, serializer), last, history, at),
+    () => wholeFailureText(stored(), last, history, at),
     () => wholeFailureText(toText(described()), last, history, at),
-    () => wholeFailureText(toText(task, serializer), cut(), [cut()], at),
+    () => wholeFailureText(stored(), cut(), [cut()], at),
   ]) {
     try {
       const whole = text();

@@ -1,5 +1,6 @@
 import { deserialize, serialize } from 'node:v8';
 import { loadedSerializers } from '#platform';
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { MAX_ARGUMENTS } from '../../../base/interop/moved-value.js';
 import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
@@ -71,7 +72,12 @@ function serializedText(value: unknown): string | undefined {
 /** Restores a value from the parsed text of `toText`. */
 export function fromText(parsed: unknown, serializer?: Serializer): unknown {
   if (isEncoded(parsed)) {
-    if (serializer) return serializer.decode(fromText(parsed[ENCODED]));
+    try {
+      if (serializer) return serializer.decode(fromText(parsed[ENCODED]));
+    } catch (cause) {
+      const message = `the serializer cannot decode a value in the journal: ${describeThrown(cause)}`;
+      throw new RearguardError(message, { cause });
+    }
     throw new RearguardError('the journal was written with a serializer: use readJournal(path, { serializer })');
   }
   if (isSerialized(parsed)) {
