@@ -39,8 +39,8 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
   const { concurrency, startTimeout, recycle, checkClones, spread, serializer } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
   const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
-  const setupData = cloneOption('setupData', options.setupData, rules, serializer);
   const sample = sampleOf(serializer, 'pool');
+  const setupData = cloneOption('setupData', options.setupData, rules, serializer);
   const linkConfig = { concurrency, setupData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);

@@ -226,6 +226,7 @@ it('a shared pool stays if its serializer is made again', async () => {
 });
 
 describe('a pool and a worker that disagree', () => {
+  const unbound = { ...json, decode: TextDecoder.prototype.decode };
   const DIFFERS = 'serializer differs from that of the worker, or keeps state between values';
   it.each<[string, Serializer | undefined, Serializer | undefined, string]>([
     ['only the pool', serializer, undefined, 'write exposeSolver(solve, { serializer })'],
@@ -235,6 +236,7 @@ describe('a pool and a worker that disagree', () => {
     ['sequential', new Packr({ sequential: true }), new Packr({ sequential: true }), DIFFERS],
     ['state in the pool', new Packr({ structures: [] }), serializer, DIFFERS],
     ['state in the worker', serializer, new Packr({ structures: [] }), DIFFERS],
+    ['a decode that throws', unbound, unbound, 'Its decode throws TypeError'],
   ])('fail before any task: %s', async (_, ofPool, ofWorker, message) => {
     const solve = vi.fn((task: number) => task);
     const setup = vi.fn();
@@ -255,7 +257,7 @@ describe('a pool and a worker that disagree', () => {
 
   it('both refuse what is no serializer', () => {
     const later = { ...json, encode: async () => '' };
-    expect(() => openPool(file, { serializer: later })).toThrow(
+    expect(() => openPool(file, { serializer: later, setupData: 1 })).toThrow(
       'serializer must encode any plain data, at once',
     );
     const wrong = { serialize, deserialize } as never;

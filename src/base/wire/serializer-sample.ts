@@ -49,12 +49,17 @@ export function canRead(serializer: Serializer | undefined, sample: Sample | nul
 export function serializerMisfit(serializer: Serializer | undefined, offer: SerializerOffer): OptionError | undefined {
   const { sample, isThreadsJs } = offer;
   if (canRead(serializer, sample, 'worker')) return undefined;
-  const why = !serializer
+  let why = !serializer
     ? 'is missing: the worker has one, and the pool needs the same'
     : isThreadsJs
       ? 'must be left out, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver'
       : sample === undefined
         ? 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module'
         : 'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: give both the same one, synchronous and without state';
+  try {
+    serializer?.decode(unpack(sampleOf(serializer, 'pool') as Packed));
+  } catch (thrown) {
+    why += `. Its decode throws ${describeThrown(thrown)}`;
+  }
   return new OptionError('serializer', serializer, `serializer ${why}`);
 }
