@@ -60,3 +60,33 @@ it('tasks that differ in anything have different hashes', () => {
   const hashes = makers.flatMap((make) => [listOf(make(1)), listOf(make(2))]);
   expect(new Set(hashes).size).toBe(hashes.length);
 });
+
+class Day {
+  readonly #name: string;
+  constructor(name: string) {
+    this.#name = name;
+  }
+  toJSON(): string {
+    return this.#name;
+  }
+}
+
+const hashWith = (encode: (value: unknown) => unknown, task: unknown) =>
+  new TaskHashes({ scheduler: [task], id: undefined, serializer: { encode, decode: () => undefined } }).list;
+
+it('what only the serializer can read counts too', () => {
+  const hash = (task: unknown) => hashWith(JSON.stringify, task);
+  for (const make of [(name: string) => new URL(`https://${name}`), (name: string) => [new Day(name)]]) {
+    expect(hash(make('monday'))).not.toBe(hash(make('tuesday')));
+    expect(hash({ a: 1, b: make('monday') })).toBe(hash({ b: make('monday'), a: 1 }));
+  }
+});
+
+it('a serializer that never writes the same twice, or refuses a part, leaves the hash as it is', () => {
+  let count = 0;
+  const refuse = (): never => {
+    throw new TypeError('no document');
+  };
+  const task = { day: new Day('monday') };
+  for (const encode of [() => count++, refuse]) expect(hashWith(encode, task)).toBe(listOf(task));
+});

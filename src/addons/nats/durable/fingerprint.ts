@@ -1,5 +1,7 @@
 import { types } from 'node:util';
 import { crc32 } from 'node:zlib';
+import { classNameOf } from '../../../base/errors/describe-value.js';
+import type { Serializer } from '../../../base/serialization/serializer.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 
 /** What lies deeper is not compared, so that no stack overflows. */
@@ -12,10 +14,19 @@ export class TaskHashes {
   /** The sum over all tasks, if they can be read without using them up. */
   readonly list: number | undefined;
   private readonly id: CheckedRun['id'];
+  private readonly serializer: Serializer | undefined;
   private readonly ofList: Int32Array = new Int32Array();
 
-  constructor({ scheduler, id }: Pick<CheckedRun, 'scheduler' | 'id'>) {
+  constructor({
+    scheduler,
+    id,
+    serializer,
+  }: Pick<CheckedRun, 'scheduler' | 'id'> & { serializer?: Serializer | undefined }) {
     this.id = id;
+    // One that encrypts may never write the same twice.
+    const sample = (): unknown => serializer && hashOfEncoded({ a: 1 }, serializer);
+    const first = sample();
+    if (first === sample()) this.serializer = serializer;
     const tasks = scheduler instanceof Set ? [...scheduler] : scheduler;
     if (!Array.isArray(tasks)) return;
     this.ofList = new Int32Array(tasks.length).map((_, at) => this.of(at, tasks[at]));
@@ -25,7 +36,7 @@ export class TaskHashes {
   of(number: number, task: unknown): number {
     if (number < this.ofList.length) return this.ofList[number] as number;
     try {
-      return mix(number, hashOf(this.id?.(task) ?? task, 0));
+      return mix(number, hashOf(this.id?.(task) ?? task, 0, this.serializer));
     } catch {
       // Such a task fails in the pool, which says why.
       return 0;
@@ -37,7 +48,7 @@ export class TaskHashes {
  * Returns 32 bits that are the same for equal data. The bytes of a serializer are not: they depend on the order of keys,
  * on which parts are one object, on the stack of an error, and on how V8 holds a text.
  */
-function hashOf(value: unknown, depth: number, seen?: Map<object, number>): number {
+function hashOf(value: unknown, depth: number, serializer?: Serializer, seen?: Map<object, number>): number {
   if (typeof value === 'string') return hashOfText(value);
   if (typeof value === 'number') return (value | 0) === value ? value : hashOfFloat(value);
   if (typeof value !== 'object' || value === null) return ~hashOfText(String(value));
@@ -45,17 +56,17 @@ function hashOf(value: unknown, depth: number, seen?: Map<object, number>): numb
   if (known !== undefined) return known;
   // A cycle ends here.
   seen?.set(value, 0);
-  const hash = hashOfObject(value, depth + 1, seen);
+  const hash = hashOfObject(value, depth + 1, serializer, seen);
   seen?.set(value, hash);
   return hash;
 }
 
-function hashOfObject(value: object, depth: number, seen: Map<object, number> | undefined): number {
+function hashOfObject(value: object, depth: number, serializer?: Serializer, seen?: Map<object, number>): number {
   if (ArrayBuffer.isView(value)) return crc32(value as Uint8Array);
   let met = seen;
   const of = (part: unknown): number => {
     if (typeof part === 'object') met ??= new Map();
-    return hashOf(part, depth, met);
+    return hashOf(part, depth, serializer, met);
   };
   if (Array.isArray(value)) return value.reduce((hash, part) => mix(hash, of(part)), value.length);
   let sum = 0;
@@ -65,7 +76,17 @@ function hashOfObject(value: object, depth: number, seen: Map<object, number> | 
   else if (types.isAnyArrayBuffer(value)) return crc32(new Uint8Array(value));
   else if (types.isDate(value) || types.isBoxedPrimitive(value)) return of(value.valueOf());
   else if (types.isRegExp(value) || types.isNativeError(value)) return mix(sum, hashOfText(String(value)));
+  else if (serializer && classNameOf(value)) return (sum + hashOfEncoded(value, serializer)) | 0;
   return sum;
+}
+
+/** An instance, such as a `URL`, may keep its data where only the serializer finds it. */
+function hashOfEncoded(value: object, serializer: Serializer): number {
+  try {
+    return hashOf(serializer.encode(value), 0);
+  } catch {
+    return 0;
+  }
 }
 
 function hashOfText(text: string): number {
