@@ -421,3 +421,40 @@ it('does not take the word of a cluster that it has a task, if that has no seque
   await after(5_000, queue.add(1));
   expect(await after(100, queue.counts())).toEqual({ ...EMPTY, waiting: 1 });
 });
+
+it('gives a codec bytes of its own, which it may view from their start and change', async () => {
+  const codec = {
+    encode: (n: number) => new Uint8Array(Float64Array.of(n).buffer).reverse(),
+    decode: (body: Uint8Array) => new Float64Array(body.reverse().buffer)[0] as number,
+  };
+  const { queue, letters } = await queueOf([0.1], { codec });
+  const worker = inlineWorker((n: number) => Promise.reject(new Error(`${n}`)));
+  watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  await pass(2_000);
+  const bytes = Buffer.from(codec.encode(0.1));
+  expect(await letters()).toMatchObject([{ data: 0.1, error: { message: '0.1' }, bytes }]);
+});
+
+it('tells of a task that cannot be added while its source is silent, and reads no further', async () => {
+  const { queue } = await queueOf([]);
+  vi.spyOn(server.js, 'publish').mockRejectedValueOnce(new RangeError('too large'));
+  const seen: unknown[] = [];
+  async function* slowly() {
+    try {
+      for (const n of numbers(5)) yield await wait(1_000).then(() => n);
+    } finally {
+      seen.push('closed');
+    }
+  }
+  queue.addAll(slowly()).catch((error: Error) => seen.push(error.message));
+  await pass(1_500);
+  expect(seen).toEqual(['too large']);
+  await pass(1_000);
+  expect([seen, inQueue()]).toEqual([['too large', 'closed'], [1]]);
+});
+
+it('does not take a text for a list of tasks', async () => {
+  const { queue } = await queueOf([]);
+  for (const tasks of ['abc', { n: 1 }, undefined])
+    await expect(after(100, queue.addAll(tasks as never))).rejects.toThrow('tasks must be an array');
+});

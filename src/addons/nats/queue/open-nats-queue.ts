@@ -7,7 +7,7 @@ import { type KeptStream, SOURCE } from '../../../pool/extension.js';
 import { withPipes } from '../../journal/delivery/result-duplex.js';
 import { ConnectionError } from '../nats-errors.js';
 import { QueueLink, unlessAborted } from './queue-link.js';
-import { checkAdd, checkConsume, checkQueue } from './queue-options.js';
+import { checkAdd, checkConsume, checkQueue, checkTasks } from './queue-options.js';
 import { ticketedRun } from './queue-results.js';
 import { Delivery, QueueSource } from './queue-source.js';
 import { QueueStore } from './queue-store.js';
@@ -31,7 +31,7 @@ const MOST_BYTES_UNDER_WAY = 2 ** 19;
  * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged when you are done with its result: when `processResult` and each `mapAsync` are through, a `for await` asks for the next, or a stream that `iterate` is piped to has written it. A plain subscriber takes it at once, and so does a `journal`. A task that fails for good, cannot be decoded or kills each consumer becomes a dead letter.
  * The queue is a JetStream work queue with a pull consumer. Both are created if they are missing.
  *
- * **Backpressure** A consumer fetches a task for each free slot. Of short tasks it fetches ahead about as many as it finishes in 0.2 s, up to `queueCapacity`. It keeps them for as long as they wait or run.
+ * **Backpressure** A consumer fetches a task for each free slot. Of short tasks it fetches ahead about as many as it finishes in 0.2 s, up to `queueCapacity`. A task that waits for its `key` or a retry fills no slot, so more are fetched, up to the same limit. It keeps them for as long as they wait or run.
  *
  * **Cancellation** Tasks that a pool cancels, and those whose result is dropped, as by a `break`, go back to the queue when the open fetch ends, usually within a second. A drain fetches no more.
  *
@@ -68,13 +68,15 @@ export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQu
       return signal ? unlessAborted(stored, signal) : stored;
     },
     async addAll(tasks) {
+      checkTasks(tasks);
+      const failed = new AbortController();
       const underWay: { stored: Promise<void>; size: number }[] = [];
       let [count, bytes] = [0, 0];
-      try {
+      const read = async (): Promise<void> => {
         for await (const task of tasks) {
           const body = encode(task);
           const stored = store.add(body, nuid.next());
-          stored.catch(() => undefined);
+          stored.catch((error) => failed.abort(error));
           underWay.push({ stored, size: body.length });
           count++;
           bytes += body.length;
@@ -83,10 +85,14 @@ export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQu
             bytes -= oldest.size;
             await oldest.stored;
           }
+          if (failed.signal.aborted) return;
         }
-      } finally {
-        await Promise.all(underWay.map(({ stored }) => stored));
-      }
+      };
+      // The next task may be hours away, and an error must not wait for it.
+      await unlessAborted(read(), failed.signal).finally(() =>
+        Promise.allSettled(underWay.map(({ stored }) => stored)),
+      );
+      failed.signal.throwIfAborted();
       return count;
     },
     consume(given = {}) {

@@ -1,4 +1,5 @@
 import { classNameOf, describeValue } from '../../../base/errors/describe-value.js';
+import { keptBytes } from '../../../base/serialization/serializer.js';
 import { callable, checkAll, flag, isRecord, need, or, type Rules, whole } from '../../../platform/option-rules.js';
 import { connection, identifier, silenceTimeout } from '../options/check-nats-options.js';
 import { replicasRule } from '../options/shared-limits.js';
@@ -34,6 +35,12 @@ const jsonCodec = (utf8 = new TextDecoder('utf-8', { fatal: true })): QueueCodec
   decode: (body) => JSON.parse(utf8.decode(body)),
 });
 
+/** The client's bytes are a view of all that came with them, and a dead letter needs them unchanged. */
+const onCopies = (codec: QueueCodec<unknown>): QueueCodec<unknown> => ({
+  encode: (task) => codec.encode(task),
+  decode: (body) => codec.decode(keptBytes(body) as Uint8Array),
+});
+
 const matching = (wanted: string, pattern: RegExp) =>
   need<string>(wanted, (given) => typeof given === 'string' && pattern.test(given));
 
@@ -52,17 +59,24 @@ export function checkQueue(given: unknown): CheckedQueue {
     replicas: replicasRule,
     ackWait: or(silenceTimeout),
     maxDeliveries: or(whole(2), 5),
-    codec: or(need('an object with the functions encode and decode', isCodec), jsonCodec()),
+    codec: or(need('an object with the functions encode and decode', isCodec)),
     stream: or(serverName),
     subject: or(matching('a subject without spaces or wildcards', /^[^\s.*>]+(\.[^\s.*>]+)*$/)),
     consumer: or(serverName, 'workers'),
   } as Rules<CheckedQueue>);
-  const { name, stream = `RG_${name}_TASKS`, subject = `rg.${name}.tasks` } = checked;
-  return { ...checked, stream, subject };
+  const { name, codec, stream = `RG_${name}_TASKS`, subject = `rg.${name}.tasks` } = checked;
+  return { ...checked, codec: codec ? onCopies(codec) : jsonCodec(), stream, subject };
 }
 
 export const checkConsume = (given: unknown): ConsumeOptions =>
   checkAll<ConsumeOptions>(given, { untilEmpty: or(flag), onRejected: or(callable<() => void>()) });
+
+export const checkTasks = (given: unknown): unknown =>
+  need(
+    'an array or another iterable, and no text',
+    (tasks) =>
+      typeof tasks === 'object' && tasks !== null && (Symbol.iterator in tasks || Symbol.asyncIterator in tasks),
+  )(given, 'tasks');
 
 export const checkAdd = (given: unknown): { id: string | undefined; signal: AbortSignal | undefined } =>
   checkAll(given, {
