@@ -127,6 +127,42 @@ describe('a queue', () => {
     expect(sorted(await solveAll(queue))).toEqual(numbers(10));
   });
 
+  it('refuses the consumer of another subject, and one that allows no fetch', async () => {
+    const { jsm } = await client();
+    await jsm.streams.add({ name: 'JOBS', subjects: ['jobs.*'] });
+    const config = { ack_policy: 'explicit', filter_subject: 'jobs.mail' } as const;
+    await jsm.consumers.add('JOBS', { ...config, durable_name: 'workers' });
+    await jsm.consumers.add('JOBS', { ...config, durable_name: 'hasty', max_expires: 5e8 });
+    const mail = { stream: 'JOBS', subject: 'jobs.mail' };
+    await open('mail', mail).add('a mail');
+    await expect(solveAll(open('images', { ...mail, subject: 'jobs.images' }))).rejects.toThrow('only jobs.mail');
+    await expect(solveAll(open('mail', { ...mail, consumer: 'hasty' }))).rejects.toThrow('max_expires');
+  });
+
+  it('retries a dead letter with its own subject, and only in its own stream', async () => {
+    const { js, jsm } = await client();
+    await jsm.streams.add({ name: 'USERS', subjects: ['users.*'] });
+    await jsm.consumers.add('USERS', { durable_name: 'workers', ack_policy: 'explicit' });
+    await js.publish('users.create', '7');
+    const queue = open('users', { stream: 'USERS', subject: 'users.delete' });
+    await solveAll(queue, () => Promise.reject(new Error('later')));
+    const [[own], [astray]] = [await lettersOf(queue), await lettersOf(open('users'))];
+    await own?.retry();
+    expect((await jsm.streams.getMessage('USERS', { seq: 2 }))?.subject).toBe('users.create');
+    await expect(astray?.retry()).rejects.toThrow('stores users.create');
+  });
+
+  it('consumes and retries in a stream that changes subjects', async () => {
+    const { jsm } = await client();
+    await jsm.streams.add({ name: 'MAPPED', subjects: ['in'], subject_transform: { src: 'in', dest: 'out' } });
+    await jsm.consumers.add('MAPPED', { durable_name: 'workers', ack_policy: 'explicit', filter_subject: 'out' });
+    const queue = open('mapped', { stream: 'MAPPED', subject: 'in' });
+    await queue.add(1);
+    await solveAll(queue, () => Promise.reject(new Error('later')));
+    await (await lettersOf(queue))[0]?.retry();
+    expect(await solveAll(queue)).toEqual([1]);
+  });
+
   it('uses a stream and a consumer of your own, unless that would strand messages', async () => {
     const { nc, js, jsm } = await client();
     await jsm.streams.add({ name: 'ORDERS', subjects: ['orders.*'] });

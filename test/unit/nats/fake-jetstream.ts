@@ -16,7 +16,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 /** As much of JetStream as one queue needs, on the timers of the test. It is the connection and both of its clients. */
 export function fakeJetStream() {
   const streams = new Map<string, { config: { subjects: string[] }; messages: Stored[] }>();
-  let consumer: { ack_wait: number } | undefined;
+  let consumer: { ack_wait: number; max_expires?: number } | undefined;
   let last = 0;
   const state = { isDown: false, fetches: [] as number[], streams };
   const answer = async <V>(make: () => V): Promise<V> => {
@@ -53,7 +53,8 @@ export function fakeJetStream() {
       nak: () => state.isDown || Object.assign(stored, { dueAt: 0 }),
     };
   };
-  async function* fetch(stream: string, count: number) {
+  async function* fetch(stream: string, count: number, expires: number) {
+    if (expires * 1e6 > (consumer?.max_expires ?? Infinity)) throw named('JetStreamStatusError');
     state.fetches.push(count);
     for (let left = count, waited = 0; left > 0 && waited < 1_000; waited += 10) {
       await pause(10);
@@ -77,7 +78,8 @@ export function fakeJetStream() {
       }),
     consumers: {
       getConsumerFromInfo: ({ stream }: { stream: string }) => ({
-        fetch: async ({ max_messages }: { max_messages: number }) => fetch(stream, max_messages),
+        fetch: async (pull: { max_messages: number; expires: number }) =>
+          fetch(stream, pull.max_messages, pull.expires),
         info: () => answer(() => consumerInfo(stream)),
       }),
     },
@@ -115,5 +117,5 @@ export function fakeJetStream() {
     isDraining: () => false,
     status: () => Object.assign((async function* () {})(), { stop: () => undefined }),
   };
-  return Object.assign(state, { js, connection: connection as unknown as NatsConnection });
+  return Object.assign(state, { js, jsm, connection: connection as unknown as NatsConnection });
 }

@@ -376,6 +376,8 @@ it('refuses a subject that its stream does not store', async () => {
     return run.end;
   };
   for (const subject of ['a', 'a.b.c', 'b', 'c.d']) expect(await endOf(subject)).toMatchObject({ option: 'subject' });
+  const unfiltered = { ack_policy: 'explicit', ack_wait: 1e10 };
+  await after(10, server.jsm.consumers.add('OWN', unfiltered));
   for (const subject of ['a.b', 'b.c.d']) expect(await endOf(subject)).toBe('complete');
 });
 
@@ -457,4 +459,17 @@ it('does not take a text for a list of tasks', async () => {
   const { queue } = await queueOf([]);
   for (const tasks of ['abc', { n: 1 }, undefined])
     await expect(after(100, queue.addAll(tasks as never))).rejects.toThrow('tasks must be an array');
+});
+
+it('goes on after an outage with a consumer that allows only short fetches', async () => {
+  const { queue } = await queueOf([0]);
+  const config = { ack_policy: 'explicit', ack_wait: 1e10, max_expires: 1.5e9 };
+  await after(10, server.jsm.consumers.add('RG_q_TASKS', config));
+  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1 }));
+  for (const isDown of [false, true, false]) {
+    server.isDown = isDown;
+    await pass(300);
+  }
+  await after(5_000, queue.add(1));
+  expect(run.values).toEqual([0, 1]);
 });

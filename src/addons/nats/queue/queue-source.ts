@@ -11,11 +11,9 @@ import { isAbortError, onAbort } from '../../../base/interop/abort-listeners.js'
 import { Claim } from '../../../base/interop/claim.js';
 import { warnOfHiddenStream } from '../../journal/delivery/hidden-stream.js';
 import type { Clients, QueueLink } from './queue-link.js';
-import { idOf, type QueueStore } from './queue-store.js';
+import { FETCH_MS, idOf, type QueueStore } from './queue-store.js';
 import type { ConsumeOptions, QueueDeadLetter, QueueMessage } from './queue-types.js';
 
-/** The shortest fetch that the client allows. */
-const FETCH_MS = 1_000;
 /** The client gives a fetch up if nothing arrives for as long as it lasts. On a slow line, a large message needs more. */
 const LONGEST_FETCH_MS = 4_000;
 const SMALL_BYTES = 2 ** 16;
@@ -261,8 +259,8 @@ export class QueueSource implements Source {
     if (hasFailed) await this.attach(clients);
     const count = this.room();
     if (count <= 0 || !this.isOpen || !this.consumer) return;
-    const { handle, ackWait } = this.consumer;
-    const messages = await handle.fetch({ max_messages: count, expires: this.fetchMs });
+    const { handle, ackWait, maxFetchMs } = this.consumer;
+    const messages = await handle.fetch({ max_messages: count, expires: Math.min(this.fetchMs, maxFetchMs) });
     // While the client reconnects, a fetch neither ends nor fails.
     let seen = 0;
     let received = 0;

@@ -9,6 +9,8 @@ import { type Clients, type QueueLink, REQUEST_MS } from './queue-link.js';
 import type { CheckedQueue } from './queue-options.js';
 import type { QueueCounts, QueueDeadLetter } from './queue-types.js';
 
+/** The shortest fetch that the client allows. */
+export const FETCH_MS = 1_000;
 const DEFAULT_ACK_WAIT_MS = 10_000;
 const NANOS_PER_MS = 1e6;
 const SLOW_BYTES_PER_MS = 250;
@@ -16,6 +18,7 @@ const SLOW_BYTES_PER_MS = 250;
 const HEADER_BYTES = 4_096;
 const UNSTORED_MS = 250;
 const FAILURE = 'Rearguard-Failure';
+const SUBJECT = 'Rearguard-Subject';
 const NO_SUCH_MESSAGE = /no message found|sequence \d+ not found|stream store EOF/i;
 
 type Failure = Pick<QueueDeadLetter<unknown>, 'error' | 'deliveries'>;
@@ -34,8 +37,11 @@ export class QueueStore {
   private readonly deadSubject: string;
   private readonly checks = new Map<string, Promise<void>>();
   private readonly seen = new Set<string>();
-  /** The subjects of the stream of tasks, if `subject` is not among them. */
-  private otherSubjects: string[] | undefined;
+  /** The subjects of the stream of tasks. A mirror has none. */
+  private subjects: string[] = [];
+  private lacksSubject = false;
+  /** Its messages may have other subjects than those that it listens to. */
+  private mapsSubjects = false;
 
   constructor(link: QueueLink) {
     this.link = link;
@@ -46,10 +52,18 @@ export class QueueStore {
 
   /** The id makes it safe to send a task again. `from` has the headers of the dead letter that it was. */
   add(body: Uint8Array | string, msgID: string, signal?: AbortSignal, from?: MsgHdrs): Promise<void> {
-    const { subject, stream } = this.options;
+    const { stream } = this.options;
     const publish = async (clients: Clients, hasFailed: boolean): Promise<void> => {
-      if (hasFailed || !this.seen.has(stream) || this.otherSubjects) await this.ensureTasks(clients);
-      this.checkSubject();
+      if (hasFailed || !this.seen.has(stream) || this.lacksSubject) await this.ensureTasks(clients);
+      const subject = (!this.mapsSubjects && from?.get(SUBJECT)) || this.options.subject;
+      if (subject === this.options.subject) this.checkSubject();
+      // Any consumer may write a dead letter, so its subject must not lead out of the stream.
+      else if (/\s/.test(subject) || !anyCovers(this.subjects, subject))
+        throw new OptionError(
+          'stream',
+          stream,
+          `to retry this dead letter, give openNatsQueue the stream that stores ${subject}: got "${stream}"`,
+        );
       const [size, most] = [Buffer.byteLength(body), (clients.nc.info?.max_payload ?? Infinity) - HEADER_BYTES];
       if (!from && size > most)
         throw new RangeError(`a task has ${size} bytes: the max_payload of the server allows ${most}, beside headers`);
@@ -59,7 +73,9 @@ export class QueueStore {
   }
 
   /** @throws ConnectionError: the consumer exists, and could lose or strand messages. */
-  async consumer(clients: Clients): Promise<{ handle: Consumer; ackWait: number; maxBatch: number }> {
+  async consumer(
+    clients: Clients,
+  ): Promise<{ handle: Consumer; ackWait: number; maxBatch: number; maxFetchMs: number }> {
     const { stream, consumer, subject, ackWait } = this.options;
     const { js, jsm } = clients;
     await Promise.all([this.ensureTasks(clients), this.ensureDead(clients)]);
@@ -77,7 +93,7 @@ export class QueueStore {
         max_waiting: 65_536,
         max_deliver: -1,
       }));
-    const flaw = flawOf(info.config);
+    const flaw = flawOf(info.config, !this.mapsSubjects && anyCovers(this.subjects, subject) ? subject : undefined);
     if (flaw) throw new ConnectionError(`the consumer ${consumer} of the stream ${stream} must ${flaw}`);
     const actual = (info.config.ack_wait as number) / NANOS_PER_MS;
     if (ackWait !== undefined && Math.abs(ackWait - actual) > 1 && !this.seen.has(`${stream}.${consumer}`))
@@ -87,6 +103,7 @@ export class QueueStore {
       handle: js.consumers.getConsumerFromInfo(info),
       ackWait: actual,
       maxBatch: info.config.max_batch || Infinity,
+      maxFetchMs: Math.floor((info.config.max_expires || Infinity) / NANOS_PER_MS),
     };
   }
 
@@ -110,6 +127,7 @@ export class QueueStore {
     const all = ownHeaders(message.headers);
     const text = JSON.stringify({ error: { name: error.name, message: error.message.slice(0, 1_000) }, deliveries });
     all.set(FAILURE, text);
+    all.set(SUBJECT, message.subject);
     await this.askDead('store a dead letter of', (clients) =>
       publishFitting(clients, this.deadSubject, message.data, idOf(message), all),
     );
@@ -173,8 +191,8 @@ export class QueueStore {
   /** The server does not mind: tasks would go to no stream or to another, and a new consumer would get none. */
   private checkSubject(): void {
     const { stream, subject } = this.options;
-    if (!this.otherSubjects) return;
-    const allowed = `one that the stream ${stream} stores (${this.otherSubjects.join(', ')})`;
+    if (!this.lacksSubject) return;
+    const allowed = `one that the stream ${stream} stores (${this.subjects.join(', ')})`;
     throw new OptionError('subject', subject, `subject must be ${allowed}: got "${subject}"`);
   }
 
@@ -194,15 +212,19 @@ export class QueueStore {
         warn(`the stream ${name} was gone, with all that it held: it was created again`);
       if (!this.seen.has(name) && info.config.num_replicas < replicas)
         warn(`replicas ${replicas} has no effect: the stream ${name} exists, with ${info.config.num_replicas}`);
-      const { subjects } = info.config;
-      if (name === stream) this.otherSubjects = subjects?.some((each) => covers(each, subject)) ? undefined : subjects;
       this.seen.add(name);
+      if (name !== stream) return;
+      this.subjects = info.config.subjects ?? [];
+      this.mapsSubjects = Boolean(info.config.subject_transform ?? info.config.sources);
+      this.lacksSubject = this.subjects.length > 0 && !anyCovers(this.subjects, subject);
     };
     const pending = this.checks.get(name) ?? check().finally(() => this.checks.delete(name));
     this.checks.set(name, pending);
     return pending;
   }
 }
+
+const anyCovers = (patterns: string[], subject: string): boolean => patterns.some((each) => covers(each, subject));
 
 function covers(pattern: string, subject: string): boolean {
   const [wanted, given] = [pattern.split('.'), subject.split('.')];
@@ -235,11 +257,17 @@ async function publishFitting(
   await publish({ headers: all });
 }
 
-function flawOf({ deliver_subject, ack_policy, max_deliver = -1, headers_only }: ConsumerConfig): string | undefined {
+function flawOf(config: ConsumerConfig, subject: string | undefined): string | undefined {
+  const { deliver_subject, ack_policy, max_deliver = -1, headers_only, max_expires } = config;
+  const filters = config.filter_subjects ?? [config.filter_subject || '>'];
   if (deliver_subject || headers_only) return 'be a pull consumer of whole messages';
   if (ack_policy !== 'explicit') return `have the ack_policy explicit: got ${ack_policy}`;
   if (max_deliver > 0)
     return `have no max_deliver, at which messages are stranded: got ${max_deliver}. Use maxDeliveries`;
+  if (max_expires && max_expires < FETCH_MS * NANOS_PER_MS)
+    return `have a max_expires of at least ${FETCH_MS} ms: got ${max_expires / NANOS_PER_MS} ms`;
+  if (subject && !anyCovers(filters, subject))
+    return `take the subject ${subject}: it takes only ${filters.join(', ')}. Give the option consumer another name`;
   return undefined;
 }
 
@@ -247,7 +275,8 @@ function flawOf({ deliver_subject, ack_policy, max_deliver = -1, headers_only }:
 function ownHeaders(from: MsgHdrs | undefined): MsgHdrs {
   const copy = headers();
   for (const [name, values] of from ?? [])
-    if (!/^nats-/i.test(name) && name !== FAILURE) for (const value of values) copy.append(name, value);
+    if (!/^nats-/i.test(name) && name !== FAILURE && name !== SUBJECT)
+      for (const value of values) copy.append(name, value);
   return copy;
 }
 

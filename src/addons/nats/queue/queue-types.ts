@@ -6,7 +6,7 @@ import type { Scheduler } from '../../../base/contract/scheduler.js';
 export interface QueueCodec<T> {
   /** Returns the body. A string is sent as UTF-8. If it throws, `add` rejects. */
   encode(task: T): Uint8Array | string;
-  /** Returns the task. If it throws, the message becomes a dead letter. */
+  /** Returns the task. `body` is a copy with a buffer of its own. If it throws, the message becomes a dead letter. */
   decode(body: Uint8Array): T;
 }
 
@@ -28,7 +28,7 @@ export interface NatsQueueOptions<T = unknown> {
   readonly stream?: string | undefined;
   /** The subject to which tasks are published: one that the stream stores. A consumer that is created here takes no others. Default `rg.<name>.tasks`. */
   readonly subject?: string | undefined;
-  /** The durable consumer. If it exists, it is used as it is: it must be a pull consumer with explicit acknowledgements and no `max_deliver`. Default `workers`. */
+  /** The durable consumer. If it exists, it is used as it is: it must be a pull consumer with explicit acknowledgements and no `max_deliver`, and must not filter `subject` out. Default `workers`. */
   readonly consumer?: string | undefined;
 }
 
@@ -74,7 +74,7 @@ export interface QueueDeadLetter<T> {
   readonly error: { readonly name: string; readonly message: string };
   /** How often the server had handed it out. 0 if the body left no room to record this and the error. */
   readonly deliveries: number;
-  /** Adds the task to the queue again, then removes the letter. */
+  /** Adds the task to the queue again, with the subject that it had, then removes the letter. */
   retry(): Promise<void>;
   /** Deletes the letter. */
   remove(): Promise<void>;
@@ -97,7 +97,7 @@ export interface NatsQueue<T> extends AsyncDisposable {
     task: T,
     options?: { readonly id?: string | undefined; readonly signal?: AbortSignal | undefined },
   ): Promise<void>;
-  /** Adds tasks, up to 256 at a time. Resolves with their number once all are stored. After an error, it takes no more. */
+  /** Adds tasks, up to 256 at a time. Resolves with their number once all are stored. After an error it rejects, and asks for no more. A task that it had asked for is still sent. */
   addAll(tasks: Iterable<T> | AsyncIterable<T>): Promise<number>;
   /** Returns options for `workerPool` or `solve`. Nothing is fetched before the pool starts. */
   consume(options?: ConsumeOptions): QueueConsumer<T>;
