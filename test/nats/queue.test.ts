@@ -129,7 +129,7 @@ describe('a queue', () => {
 
   it('refuses the consumer of another subject, and one that allows no fetch', async () => {
     const { jsm } = await client();
-    await jsm.streams.add({ name: 'JOBS', subjects: ['jobs.*'] });
+    await jsm.streams.add({ name: 'JOBS', subjects: ['jobs.*'], sources: [{ name: 'OLD_JOBS' }] });
     const config = { ack_policy: 'explicit', filter_subject: 'jobs.mail' } as const;
     await jsm.consumers.add('JOBS', { ...config, durable_name: 'workers' });
     await jsm.consumers.add('JOBS', { ...config, durable_name: 'hasty', max_expires: 5e8 });
@@ -161,6 +161,17 @@ describe('a queue', () => {
     await solveAll(queue, () => Promise.reject(new Error('later')));
     await (await lettersOf(queue))[0]?.retry();
     expect(await solveAll(queue)).toEqual([1]);
+  });
+
+  it('refuses what a stream that changes subjects would hide, or give another subject', async () => {
+    const { js, jsm } = await client();
+    await jsm.streams.add({ name: 'MOVED', subjects: ['old.>'], subject_transform: { src: 'old.>', dest: 'new.>' } });
+    const queue = open('moved', { stream: 'MOVED', subject: 'old.delete' });
+    await js.publish('old.create', '7');
+    await expect(solveAll(queue)).rejects.toThrow('changes the subject old.delete');
+    await jsm.consumers.add('MOVED', { durable_name: 'workers', ack_policy: 'explicit' });
+    await solveAll(queue, () => Promise.reject(new Error('later')));
+    await expect((await lettersOf(queue))[0]?.retry()).rejects.toThrow('stores new.create');
   });
 
   it('uses a stream and a consumer of your own, unless that would strand messages', async () => {

@@ -40,8 +40,7 @@ export class QueueStore {
   /** The subjects of the stream of tasks. A mirror has none. */
   private subjects: string[] = [];
   private lacksSubject = false;
-  /** Its messages may have other subjects than those that it listens to. */
-  private mapsSubjects = false;
+  private transform: StreamConfig['subject_transform'];
 
   constructor(link: QueueLink) {
     this.link = link;
@@ -55,14 +54,15 @@ export class QueueStore {
     const { stream } = this.options;
     const publish = async (clients: Clients, hasFailed: boolean): Promise<void> => {
       if (hasFailed || !this.seen.has(stream) || this.lacksSubject) await this.ensureTasks(clients);
-      const subject = (!this.mapsSubjects && from?.get(SUBJECT)) || this.options.subject;
+      const had = from?.get(SUBJECT);
+      const subject = had && had !== this.storedAs(this.options.subject) ? had : this.options.subject;
       if (subject === this.options.subject) this.checkSubject();
       // Any consumer may write a dead letter, so its subject must not lead out of the stream.
-      else if (/\s/.test(subject) || !anyCovers(this.subjects, subject))
+      else if (/\s/.test(subject) || this.storedAs(subject) !== subject)
         throw new OptionError(
           'stream',
           stream,
-          `to retry this dead letter, give openNatsQueue the stream that stores ${subject}: got "${stream}"`,
+          `to retry this dead letter, give openNatsQueue the stream that stores ${subject} as it is published: got "${stream}". Or publish its bytes yourself, and remove it`,
         );
       const [size, most] = [Buffer.byteLength(body), (clients.nc.info?.max_payload ?? Infinity) - HEADER_BYTES];
       if (!from && size > most)
@@ -81,6 +81,11 @@ export class QueueStore {
     await Promise.all([this.ensureTasks(clients), this.ensureDead(clients)]);
     const found = await unlessMissing(jsm.consumers.info(stream, consumer));
     if (!found) this.checkSubject();
+    const stored = this.storedAs(subject);
+    if (!found && stored && stored !== subject)
+      throw new ConnectionError(
+        `the stream ${stream} changes the subject ${subject} to ${stored}: create the consumer ${consumer} yourself`,
+      );
     const info =
       found ??
       (await jsm.consumers.add(stream, {
@@ -93,7 +98,7 @@ export class QueueStore {
         max_waiting: 65_536,
         max_deliver: -1,
       }));
-    const flaw = flawOf(info.config, !this.mapsSubjects && anyCovers(this.subjects, subject) ? subject : undefined);
+    const flaw = flawOf(info.config, stored === subject ? subject : undefined);
     if (flaw) throw new ConnectionError(`the consumer ${consumer} of the stream ${stream} must ${flaw}`);
     const actual = (info.config.ack_wait as number) / NANOS_PER_MS;
     if (ackWait !== undefined && Math.abs(ackWait - actual) > 1 && !this.seen.has(`${stream}.${consumer}`))
@@ -188,6 +193,12 @@ export class QueueStore {
     return this.ensure(clients, stream, { subjects: [subject], retention: 'workqueue', discard: 'new' });
   }
 
+  /** Returns the subject, or its pattern, that the stream gives a message. Undefined if it does not listen to it. */
+  private storedAs(subject: string): string | undefined {
+    if (!anyCovers(this.subjects, subject)) return undefined;
+    return this.transform && covers(this.transform.src || '>', subject) ? this.transform.dest : subject;
+  }
+
   /** The server does not mind: tasks would go to no stream or to another, and a new consumer would get none. */
   private checkSubject(): void {
     const { stream, subject } = this.options;
@@ -215,7 +226,7 @@ export class QueueStore {
       this.seen.add(name);
       if (name !== stream) return;
       this.subjects = info.config.subjects ?? [];
-      this.mapsSubjects = Boolean(info.config.subject_transform ?? info.config.sources);
+      this.transform = info.config.subject_transform;
       this.lacksSubject = this.subjects.length > 0 && !anyCovers(this.subjects, subject);
     };
     const pending = this.checks.get(name) ?? check().finally(() => this.checks.delete(name));
