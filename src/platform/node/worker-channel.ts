@@ -7,8 +7,9 @@ import type { LocalPort } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { warnOnce } from './process-warnings.js';
 
-/** One of so many messages waits until its port has no more. Bun and Deno get theirs at once. */
-const MESSAGES_PER_TURN = process.versions.bun || process.versions.deno ? Number.POSITIVE_INFINITY : 4;
+/** One of so many messages waits until its port has no more. */
+const MESSAGES_PER_TURN = 4;
+const NEVER_WAITS = Boolean(process.versions.bun || process.versions.deno);
 
 /**
  * Opens the channel to a thread.
@@ -16,6 +17,8 @@ const MESSAGES_PER_TURN = process.versions.bun || process.versions.deno ? Number
  * Node delivers up to 1,000 messages of a port in one turn, including those that arrive meanwhile. A worker that is
  * faster than this thread would keep timers, sockets and other workers waiting that long. So now and then a message
  * waits, with those behind it. The worker then gets no new tasks, and the turn ends.
+ *
+ * A message with natives always waits. It was sent in the middle of a batch, so those behind it can be handled with it.
  */
 export function openChannel(
   receive: (frame: unknown, hasMore?: boolean) => void,
@@ -36,7 +39,8 @@ export function openChannel(
     while (waiting.length > 0) deliver();
   };
   port1.on('message', (message) => {
-    if (waiting.length === 0 && ++count % MESSAGES_PER_TURN !== 0) return receive(message);
+    const waits = waiting.length > 0 || Array.isArray(message) || ++count % MESSAGES_PER_TURN === 0;
+    if (NEVER_WAITS || !waits) return receive(message);
     if (!signals) {
       signals = new MessageChannel();
       signals.port1.on('message', deliver).unref();

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { FeedConfig, PlanConfig } from '../../../src/dispatch/plan/model/plan-state.js';
+import type { Feed, FeedConfig, PlanConfig } from '../../../src/dispatch/plan/model/plan-state.js';
+import { maxBatch, recordSendTime } from '../../../src/dispatch/plan/model/task-cost.js';
 import { PriorityQueue } from '../../../src/dispatch/queue/priority-queue.js';
 import { ofType, Planning } from './plan-driver.js';
 
@@ -40,6 +41,16 @@ test('long batches are taken back as soon as a second feed is there, and come ag
   expect(planning.worker(1).unanswered).toBe(5);
   planning.ended(2);
   expect(planning.state.targetMs).toBe(16);
+});
+
+test.each([
+  [true, 16],
+  [false, 4],
+])('to send a long batch may take longer too (alone: %s)', (ownsWorkers, batch) => {
+  const { state } = running(0.01, { ownsWorkers });
+  const feed = state.feeds.get(1) as Feed;
+  recordSendTime(state, feed, 1, 16);
+  expect(maxBatch(state, feed)).toBe(batch);
 });
 
 test('batches that are short anyway stay where they are', () => {

@@ -38,18 +38,21 @@ it('keeps the order of messages, and runs the microtasks between them', async ()
   expect(seen).toEqual([...Array(40).keys()]);
 });
 
-it('tells of a message with natives that another such waits behind it', async () => {
-  const told: boolean[] = [];
-  const { local, remote } = openChannel(
-    (_message, hasMore = false) => told.push(hasMore),
-    () => undefined,
-  );
-  const messages = [0, 0, 0, [], [], [], 0, []];
-  for (const message of messages) (remote as MessagePort).postMessage(message);
-  while (told.length < messages.length) await nextTurn();
-  local.close();
-  expect(told).toEqual([false, false, false, true, true, false, false, false]);
-});
+it.each([0, 1, 2, 3])(
+  'tells of a message with natives that another such is behind it, after %i others',
+  async (count) => {
+    const told: boolean[] = [];
+    const { local, remote } = openChannel(
+      (_message, hasMore = false) => told.push(hasMore),
+      () => undefined,
+    );
+    const messages = [...Array(count).fill(0), [], [], [], 0, []];
+    for (const message of messages) (remote as MessagePort).postMessage(message);
+    while (told.length < messages.length) await nextTurn();
+    local.close();
+    expect(told).toEqual([...Array(count).fill(false), true, true, false, false, false]);
+  },
+);
 
 it('drains the messages that wait for their turn first, and delivers none twice', async () => {
   const seen: number[] = [];

@@ -8,8 +8,8 @@ const TARGET_NOT_REVOCABLE_MS = 2;
 const MAX_BATCH = 1024;
 /** Number of measured tasks that weigh as much as all tasks before them. */
 const SMOOTHING_TASKS = 32;
-/** Approximate maximum time in ms to send one batch. Everything else waits meanwhile. */
-const MAX_SEND_MS = 0.25;
+/** To send a batch may take about this share of its target running time. Everything else waits meanwhile. */
+const SEND_SHARE = 1 / 16;
 /** Minimum amount of work in ms that is worth a message. */
 const MIN_MESSAGE_MS = 0.1;
 /**
@@ -61,7 +61,10 @@ export function maxBatch(state: PlanState, feed: Feed): number {
   // One batch must keep a worker busy while the answer to the one before and the next one travel. Under load, that
   // takes several times as long as the shortest trip.
   const { transitMs } = state;
-  const fitting = Math.min((target + 5 * transitMs) / serviceMs, (MAX_SEND_MS + transitMs / 4) / sendMs);
+  const fitting = Math.min(
+    (target + 5 * transitMs) / serviceMs,
+    (SEND_SHARE * state.targetMs + transitMs / 4) / sendMs,
+  );
   return Math.floor(Math.min(MAX_BATCH, resultsPerSlot(feed), Math.max(1, fitting)));
 }
 
