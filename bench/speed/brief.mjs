@@ -1,11 +1,9 @@
-/** The loads that are measured by default. Each has the three fastest other pools for Node at their best setting, and the fastest code by hand. */
+/** The loads that are measured by default, beside the jobs. Each has the three fastest other pools for Node at their best setting, and the fastest code by hand. */
 const BRIEF = {
   tiny: ['hand-1024', 'poolifier', 'tinypool-16', 'piscina-16'],
   '100us': ['hand-tuned', 'poolifier-tuned', 'tinypool-16', 'piscina-16'],
-  'first-second-10us': ['hand-tuned', 'poolifier', 'tinypool-16', 'piscina-16'],
   'run-1': ['hand', 'workerpool', 'piscina', 'tinypool'],
   'run-64': ['hand', 'poolifier', 'tinypool-16', 'piscina-16'],
-  '64kB': ['hand', 'poolifier', 'tinypool-16', 'piscina-16'],
   'move-16MB': ['hand', 'workerpool', 'piscina', 'tinypool'],
 };
 
