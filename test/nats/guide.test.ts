@@ -8,11 +8,12 @@ import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom } from 'rxjs';
 import { generate } from 'selfsigned';
 import { expect, it, onTestFinished } from 'vitest';
+import { startComplete } from '../support/nats/cluster.js';
 import { GUIDE_FILES, type GuideServers, startAsInGuide } from '../support/nats/guide-servers.js';
 import { ROOT, start } from '../support/programs.js';
 
 async function started(...args: Parameters<typeof startAsInGuide>): Promise<GuideServers> {
-  const site = await startAsInGuide(...args);
+  const site = await startComplete(() => startAsInGuide(...args));
   onTestFinished(site.close);
   return site;
 }

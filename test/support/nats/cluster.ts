@@ -12,6 +12,12 @@ export interface NatsCluster {
   leaderOf(stream: string): Promise<NatsServer>;
   /** Resolves once every running node takes part. */
   healthy(): Promise<void>;
+  close(): Promise<unknown>;
+}
+
+interface Servers {
+  readonly nodes: readonly { readonly monitor: string }[];
+  close(): Promise<unknown>;
 }
 
 interface Jsz {
@@ -28,9 +34,9 @@ const EVERY_MS = 50;
 export function natsCluster(config = ''): () => NatsCluster {
   let cluster: NatsCluster | undefined;
   beforeAll(async () => {
-    cluster = await startCluster(config);
+    cluster = await startComplete(() => launch(config));
   });
-  afterAll(() => Promise.all(cluster?.nodes.map((node) => node.close()) ?? []));
+  afterAll(() => cluster?.close());
   return () => {
     if (!cluster) throw new Error('the cluster starts in beforeAll: ask for it inside a test');
     return cluster;
@@ -41,16 +47,16 @@ export function natsCluster(config = ''): () => NatsCluster {
  * If three servers start at once on a busy machine, one may be left out for good: its answers never reach the leader. The leader then counts two servers and
  * refuses three replicas, although all report that they are healthy (seen with nats-server 2.10.27). No test can use such a cluster.
  */
-async function startCluster(config: string): Promise<NatsCluster> {
+export async function startComplete<S extends Servers>(start: () => Promise<S>): Promise<S> {
   for (;;) {
-    const cluster = await launch(config);
+    const cluster = await start();
     if (await soon(JOIN_MS, () => isComplete(cluster.nodes))) return cluster;
-    await Promise.all(cluster.nodes.map((node) => node.close()));
+    await cluster.close();
   }
 }
 
 /** Checks that all nodes are healthy and that the leader counts all of them. */
-async function isComplete(nodes: readonly NatsServer[]): Promise<true | undefined> {
+async function isComplete(nodes: Servers['nodes']): Promise<true | undefined> {
   const states = await Promise.all(nodes.map(({ monitor }) => ask<{ status: string }>(`${monitor}/healthz`)));
   const views = await Promise.all(nodes.map(({ monitor }) => ask<Jsz>(`${monitor}/jsz`)));
   const counted = 1 + Math.max(...views.map(({ meta_cluster: meta }) => meta?.replicas?.length ?? 0));
@@ -73,6 +79,7 @@ ${config}`,
   return {
     nodes,
     urls: nodes.map(({ url }) => url),
+    close: () => Promise.all(nodes.map((node) => node.close())),
     leaderOf: (stream) =>
       within(`a leader of ${stream}`, async () => {
         for (const node of running()) {

@@ -45,7 +45,7 @@ export async function startAsInGuide(file: string, count = 1, more: Readonly<Rec
       });
       void closed.then(() => reject(new Error(log.join('\n'))));
     });
-    return { port, routePort, home, log, child, closed, ready };
+    return { port, routePort, monitor: `http://127.0.0.1:${monitorPort}`, home, log, child, closed, ready };
   });
   await Promise.all(nodes.map(({ ready }) => ready));
   const servers = nodes.map(({ port }) => `localhost:${port}`);
