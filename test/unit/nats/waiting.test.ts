@@ -2,6 +2,7 @@ import { natsPool } from 'rearguard/nats';
 import { firstValueFrom, lastValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { warnOfOutages } from '../../../src/addons/nats/broker/dial.js';
+import { StreamStore } from '../../../src/addons/testing/nats/stream-store.js';
 import { fleet, type Job, jobs, pass, settled } from './fleet.js';
 
 function warnings(): string[] {
@@ -24,6 +25,21 @@ it('a run says within 5 s, and once, that it waits for a host', async () => {
   host('ada', 1);
   expect(await settled(last)).toEqual(['a0']);
   expect(said).toEqual([NO_HOST]);
+});
+
+it('a run says within 5 s, and once, that its cluster has too few servers', async () => {
+  const [said, { where, host }] = [warnings(), fleet()];
+  const create = vi.spyOn(StreamStore.prototype, 'create');
+  onTestFinished(() => create.mockRestore());
+  create.mockReturnValue([{ kind: 'unavailable', message: 'no suitable peers for placement' }]);
+  host('ada', 1);
+  const last = lastValueFrom(natsPool<Job, unknown>({ ...where, scheduler: jobs('a', 1) }));
+  for (const ms of [5_000, 10_000]) {
+    await pass(ms);
+    expect(said).toEqual([expect.stringMatching(/^waiting for servers .*_STATE.*no suitable peers/)]);
+  }
+  create.mockRestore();
+  expect(await settled(last)).toEqual(['a0']);
 });
 
 it('a pool says so before its first task, and again when tasks wait after its last host has died', async () => {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { warn } from '#platform';
 import type { Broker, BrokerStream, Connector, Reply, StreamFault, StreamInfo } from '../../../base/contract/broker.js';
 import { ConnectionError, RunDeletedError, StorageFullError } from '../nats-errors.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
@@ -10,6 +11,8 @@ export const RETRY_MS = 50;
 export const LAG_MS = 30_000;
 /** How long a server may be unable to create a stream. */
 const SETUP_MS = 30_000;
+/** How long that goes without a warning, if its cluster lacks servers. */
+const QUIET_MS = 3_000;
 /** A request that took longer has waited for this process, too. */
 const MAX_REQUEST_MS = 2_000;
 /** Of `storageBytes`, for each stream. Servers have round limits: a half could use one up, and leave the next stream nothing. */
@@ -65,11 +68,16 @@ export class RunStore {
     const { replicas, storageBytes } = this.options;
     const { clock } = this.connector;
     const until = clock.now() + SETUP_MS;
+    let warnAt = clock.now() + QUIET_MS;
     // The state comes first, and must leave room for the results.
     const shrink = stream === this.state ? 8 : 4;
     const attempt = (maxBytes: number): void =>
       stream.create({ replicas, maxBytes: Math.max(MIN_STREAM_BYTES, Math.floor(maxBytes)) }, (...[fault, info]) => {
         if (fault?.kind === 'full' && stream === this.state) this.refusedBytes = maxBytes;
+        if (fault?.kind === 'unavailable' && /peers|too few servers/.test(fault.message) && clock.now() >= warnAt) {
+          warnAt = Number.POSITIVE_INFINITY;
+          warn(`waiting for servers to hold ${stream.name} (${fault.message}): check that all have joined the cluster`);
+        }
         if (!fault) done(info);
         else if (fault.kind === 'full' && maxBytes > MIN_STREAM_BYTES) attempt(maxBytes / shrink);
         else if (fault.kind === 'full') full(fault);
