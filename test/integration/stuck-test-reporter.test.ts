@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import StuckTestReporter from '../../scripts/stuck-test-reporter.mjs';
 
 const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
@@ -23,6 +24,28 @@ it('a test that never returns to the event loop fails the run, and its file is n
     timeout: 50_000,
   });
 
-  expect(stderr).toContain('busy.test.js has not ended after 0.5 s');
+  expect(stderr).toContain('No test of busy.test.js has ended for 0.5 s');
   expect(status).toBe(1);
+});
+
+it('a slow file may go on as long as its own tests end', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  using said = vi.spyOn(console, 'error').mockImplementation(() => undefined);
+  const reporter = new StuckTestReporter({ limitMs: 1_000 });
+  const [slow, stuck] = ['slow', 'stuck'].map((id) => ({ id, relativeModuleId: id }));
+  const endThreeTests = () => {
+    for (let count = 0; count < 3; count++) {
+      vi.advanceTimersByTime(900);
+      reporter.onTestCaseResult({ module: slow });
+    }
+  };
+
+  reporter.onTestModuleQueued(slow);
+  endThreeTests();
+  expect(said).not.toHaveBeenCalled();
+
+  reporter.onTestModuleQueued(stuck);
+  endThreeTests();
+  expect(said.mock.calls).toEqual([[expect.stringContaining('No test of stuck has ended')]]);
 });

@@ -6,7 +6,7 @@ import { ProjectSequencer } from '../../scripts/test-sequencer.mjs';
 
 export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
 
-/** The settings that all tiers share. `setup` installs what the tier needs. A file that has not ended after `stuckMinutes` fails the run. */
+/** The settings that all tiers share. `setup` installs what the tier needs. A file in which no test ends for `stuckMinutes` fails the run. */
 export const tier = (name: string, { setup = '', stuckMinutes = 15 }): TestUserConfig => ({
   globalSetup: ['test/support/temporary-root.ts', setup].filter(Boolean),
   reporters: [
