@@ -16,19 +16,22 @@ function explored(script: WorldScript): Exploration {
   return known;
 }
 
-describe('every invariant holds in every order of things, and every run ends, when', () => {
-  test.each(worlds)('%s', (_promise, script, states) => {
-    const { states: found, ends } = explored(script);
-    expect(found).toBeGreaterThanOrEqual(states);
-    expect(ends.size).toBeGreaterThan(0);
+// If the last test came first, it would have to explore all worlds within one time limit.
+describe('the explorer', { shuffle: false }, () => {
+  describe('every invariant holds in every order of things, and every run ends, when', () => {
+    test.each(worlds)('%s', (_promise, script, states) => {
+      const { states: found, ends } = explored(script);
+      expect(found).toBeGreaterThanOrEqual(states);
+      expect(ends.size).toBeGreaterThan(0);
+    });
+  });
+
+  test('between them the worlds see everything happen that can', () => {
+    const seen = [...new Set(worlds.flatMap(([, script]) => [...explored(script).kinds]))].sort();
+    if (isFullSize) expect(seen).toEqual(EVERY_KIND);
+    else expect(seen.length).toBeGreaterThan(EVERY_KIND.length / 2);
   });
 });
-
-test('between them the worlds see everything happen that can', () => {
-  const seen = [...new Set(worlds.flatMap(([, script]) => [...explored(script).kinds]))].sort();
-  if (isFullSize) expect(seen).toEqual(EVERY_KIND);
-  else expect(seen.length).toBeGreaterThan(EVERY_KIND.length / 2);
-}, 3_600_000);
 
 const COMPARED: [string, WorldScript][] = [
   ['a batch', world([feed([parent, b])], { batch: 2 })],
