@@ -42,8 +42,6 @@ afterAll(async () => {
 /** Opens a page and waits for its squares. Returns the code that it loaded. */
 async function openPage(url: string): Promise<string> {
   const page = await browser.newPage();
-  // In CI, this browser runs at a low priority.
-  page.setDefaultTimeout(180_000);
   const scripts: Promise<string | undefined>[] = [];
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error)));

@@ -29,7 +29,12 @@ export const INSECURE_HOST = 'insecure.test';
 export const BROWSERS: readonly BrowserName[] = ['chromium', 'firefox'];
 
 /** Starts a browser with an empty profile, which goes with it. Each of its contexts has a cache of its own. */
-export function startBrowser(name: BrowserName): Promise<Browser> {
+export async function startBrowser(name: BrowserName): Promise<Browser> {
+  // Beside the other tiers, a browser may get a fifth of a processor. Then the 30 s of Playwright are too short.
+  return (await launch(name)).on('context', (context) => context.setDefaultTimeout(180_000));
+}
+
+function launch(name: BrowserName): Promise<Browser> {
   const executablePath = findBrowser(name);
   if (!executablePath) throw new Error(withoutBrowser(name));
   if (name === 'chromium') {
