@@ -227,6 +227,7 @@ it('a shared pool stays if its serializer is made again', async () => {
 
 describe('a pool and a worker that disagree', () => {
   const unbound = { ...json, decode: TextDecoder.prototype.decode };
+  const rejecting = { ...json, decode: () => Promise.reject(new Error('not now')) };
   const DIFFERS = 'serializer differs from that of the worker, or keeps state between values';
   it.each<[string, Serializer | undefined, Serializer | undefined, string]>([
     ['only the pool', serializer, undefined, 'write exposeSolver(solve, { serializer })'],
@@ -237,6 +238,7 @@ describe('a pool and a worker that disagree', () => {
     ['state in the pool', new Packr({ structures: [] }), serializer, DIFFERS],
     ['state in the worker', serializer, new Packr({ structures: [] }), DIFFERS],
     ['a decode that throws', unbound, unbound, 'Its decode throws TypeError'],
+    ['a decode that rejects', rejecting, rejecting, 'synchronous and without state'],
   ])('fail before any task: %s', async (_, ofPool, ofWorker, message) => {
     const solve = vi.fn((task: number) => task);
     const setup = vi.fn();
@@ -256,10 +258,10 @@ describe('a pool and a worker that disagree', () => {
   });
 
   it('both refuse what is no serializer', () => {
-    const later = { ...json, encode: async () => '' };
-    expect(() => openPool(file, { serializer: later, setupData: 1 })).toThrow(
-      'serializer must encode any plain data, at once',
-    );
+    for (const encode of [async () => '', () => Promise.reject(new Error('not now'))])
+      expect(() => openPool(file, { serializer: { ...json, encode }, setupData: 1 })).toThrow(
+        'serializer must encode any plain data, at once',
+      );
     const wrong = { serialize, deserialize } as never;
     expect(() => openPool(file, { serializer: wrong })).toThrow('an object with the functions encode and decode');
     expect(() => exposeSolver(String, { serializer: wrong })).toThrow('an object with the functions encode and decode');
