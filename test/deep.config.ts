@@ -16,7 +16,10 @@ export default defineConfig({
   plugins: [plainExports()],
   resolve: { alias },
   test: {
-    ...tier('deep', { setup: 'test/support/nats/download.ts', stuckMinutes: 20 }),
+    ...tier('deep', {
+      setup: 'test/support/nats/download.ts',
+      stuckMinutes: 20 * Math.max(1, Number(process.env.PROPERTY_RUNS ?? 1)),
+    }),
     testTimeout: 120_000,
     hookTimeout: 120_000,
     // The explorer computes while the other tests wait for servers and time limits.

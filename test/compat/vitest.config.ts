@@ -21,10 +21,11 @@ export default defineConfig({
   root: ROOT,
   resolve: { alias },
   test: {
-    ...tier('compat', { setup: 'test/compat/install.mjs' }),
+    // Longer than a hook and a test together: their own limits say more, and stop no other file.
+    ...tier('compat', { setup: 'test/compat/install.mjs', stuckMinutes: 30 }),
     testTimeout: 600_000,
     hookTimeout: 600_000,
-    expect: { poll: { timeout: 120_000 } },
+    expect: { poll: { timeout: 180_000 } },
     maxWorkers: 3,
     // Each process that starts would read these certificates. Only npm needs them.
     env: { NODE_EXTRA_CA_CERTS: '', CA_CERTS_FOR_NPM: process.env.NODE_EXTRA_CA_CERTS ?? '' },

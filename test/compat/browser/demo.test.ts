@@ -30,6 +30,19 @@ const drawn = async (): Promise<void> => {
 const states = (): Promise<string[]> => page.locator('.member .state').allTextContents();
 const count = async (entry: string): Promise<number> => Number((await text(`.entry.${entry} dd`)).replace(',', ''));
 
+/** Acts, and waits for something that is there only for a moment. The page watches, because a poll from here could miss it. */
+async function appears(selector: string, act: () => Promise<void>): Promise<void> {
+  const watch = await page.evaluateHandle((wanted) => {
+    const state = { isSeen: false };
+    new MutationObserver(() => {
+      state.isSeen ||= document.querySelector(wanted) !== null;
+    }).observe(document.body, { attributes: true, childList: true, subtree: true });
+    return state;
+  }, selector);
+  await act();
+  await expect.poll(() => watch.evaluate(({ isSeen }) => isSeen)).toBe(true);
+}
+
 async function open(options: BrowserContextOptions): Promise<void> {
   page = await (await browser.newContext(options)).newPage();
   complaints = [];
@@ -86,8 +99,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
 
   test('a worker that is killed is replaced, and a poisoned tile is given up; the picture is drawn all the same', async () => {
     await drawn();
-    await page.keyboard.press('k');
-    await expect.poll(() => page.locator('.member[data-state=lost]').count()).toBeGreaterThan(0);
+    await appears('.member[data-state=lost]', () => page.keyboard.press('k'));
     await page.locator('canvas').press('+');
     await page.keyboard.press('p');
     await expect.poll(() => count('failed')).toBe(1);
@@ -124,8 +136,11 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
   test('drain finishes the accepted tiles, says how far the picture is, and the pool can start again', async () => {
     await drawn();
     await page.locator('canvas').focus();
+    // The pause keeps the picture from being complete too early. The drain ends it.
+    await page.keyboard.press('h');
     await page.keyboard.press('+');
     await page.waitForFunction(() => document.body.dataset.picture === 'drawing');
+    await expect.poll(() => count('queued')).toBeGreaterThan(0);
     await page.keyboard.press('d');
     await expect.poll(() => text('#progress')).toMatch(/^stopped at \d+ %$/);
     await expect.poll(() => text('#drain')).toContain('Start again');
@@ -139,8 +154,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await drawn();
     const canvas = page.locator('canvas');
     await canvas.hover({ position: { x: 420, y: 330 } });
-    await page.mouse.wheel(0, -420);
-    await expect.poll(() => page.evaluate(() => document.body.dataset.picture)).toBe('drawing');
+    await appears('[data-picture=drawing]', () => page.mouse.wheel(0, -420));
     await page.keyboard.press('p');
     // Half-way, if the machine is not too quick for that; nothing moves while it is paused.
     await page.waitForFunction(() => {
@@ -149,7 +163,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     });
     await page.keyboard.press('h');
     await expect.poll(() => count('inFlight')).toBe(0);
-    await page.evaluate(() => Promise.all(document.getAnimations().map(({ finished }) => finished)));
+    await page.evaluate(() => Promise.allSettled(document.getAnimations().map(({ finished }) => finished)));
     const path = screenshotOf(way);
     mkdirSync(dirname(path), { recursive: true });
     const picture = await page.screenshot({ path });

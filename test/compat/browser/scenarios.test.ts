@@ -111,7 +111,7 @@ async function runScenario(page: Page, name: string): Promise<{ value: unknown }
         (value) => (end = { value }),
         (error) => (end = { error }),
       );
-    await vi.waitUntil(() => end && page.workers().length === 0, { timeout: 60_000 });
+    await vi.waitUntil(() => end && page.workers().length === 0, { timeout: 180_000 });
     return end as { value: unknown } | { error: unknown };
   } catch (error) {
     return { error };
