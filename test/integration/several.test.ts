@@ -113,7 +113,8 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     const controller = new AbortController();
     const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 100 } : { signal: controller.signal };
     const failed = all(pool.solve([{ way, log }], options)).catch((error: Error) => error.name);
-    await waitUntil(() => (log[0] as number) > 100);
+    // On a busy machine, the time may be up after the first result.
+    await waitUntil(() => (log[0] as number) > (by === 'timeout' ? 0 : 100));
     if (by === 'signal') controller.abort();
     if (by === 'terminate') await pool.terminate();
     expect(await failed).toBe(by === 'timeout' ? 'TaskTimeoutError' : 'AbortError');
