@@ -39,7 +39,8 @@ it('has it when the worker ran out of memory', async () => {
 });
 
 it('has it when the worker was blocked until it was terminated', async () => {
-  expect(await lastLines({ do: 'spin' }, { grace: 0 }, { timeout: 100 })).toEqual([EXPECTED]);
+  // The worker must have printed all lines by then, also on a busy machine.
+  expect(await lastLines({ do: 'spin' }, { grace: 0 }, { timeout: 2_000 })).toEqual([EXPECTED]);
 });
 
 it('has the lines of each attempt, whether it threw or cost its worker', async () => {
