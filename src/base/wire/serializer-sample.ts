@@ -22,7 +22,7 @@ const known = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
 
 /** An asynchronous serializer is refused with an error. Its own rejection must not end the process before that. */
 function handled<T>(value: T): T {
-  if (value instanceof Promise) value.catch(() => undefined);
+  Promise.resolve(value).catch(() => undefined);
   return value;
 }
 
