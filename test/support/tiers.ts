@@ -7,7 +7,10 @@ import { ProjectSequencer } from '../../scripts/test-sequencer.mjs';
 export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
 
 /** The settings that all tiers share. `setup` installs what the tier needs. A file in which no test ends for `stuckMinutes` fails the run. */
-export const tier = (name: string, { setup = '', stuckMinutes = 15 }): TestUserConfig => ({
+export const tier = (
+  name: string,
+  { setup = '', stuckMinutes }: { setup?: string; stuckMinutes: number },
+): TestUserConfig => ({
   globalSetup: ['test/support/temporary-root.ts', setup].filter(Boolean),
   reporters: [
     join(ROOT, 'scripts/summary-reporter.mjs'),
