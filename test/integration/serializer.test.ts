@@ -178,6 +178,22 @@ it.each<[string, Serializer]>([
   expect(await pool.map(tasks)).toEqual(tasks);
 });
 
+describe.each(['encode', 'decode'] as const)('a promise from %s, only for some values', (method) => {
+  it.each([
+    ['resolves', (value: unknown) => Promise.resolve(value)],
+    ['rejects', () => Promise.reject(new Error('not now'))],
+  ])('fails only their tasks, if it %s', async (_, later) => {
+    const sometimes = (value: unknown) => (String(value).length > 100 ? later(value) : json[method](value));
+    const serializer = { ...json, [method]: sometimes };
+    const worker = inlineWorker((task: string) => (task === 'grow' ? task.repeat(50) : task.length), { serializer });
+    await using pool = openPool(worker, { size: 1, serializer });
+    const errors: string[] = [];
+    const tasks = ['a', 'long'.repeat(50), 'grow', 'bb'];
+    expect(await all(pool.solve(tasks, { deadLetters: ({ error }) => errors.push(error.message) }))).toEqual([1, 2]);
+    expect(errors).toEqual(Array(2).fill(expect.stringContaining('serializer must be synchronous')));
+  });
+});
+
 describe('bytes that it writes over', () => {
   const scratch = Buffer.alloc(64);
   const text = (bytes: ArrayBufferLike) => JSON.parse(Buffer.from(bytes).toString());

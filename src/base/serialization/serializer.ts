@@ -1,7 +1,9 @@
+import { isThenable } from '../interop/is-thenable.js';
+
 /**
  * Turns values into something that can travel, and back: see `PoolOptions.serializer`. A `Packr` of msgpackr is one. Both
  * functions are synchronous, and are called as methods. They must take any plain data, and keep no state between
- * values. `undefined` is not passed to them.
+ * values. `undefined` is not passed to them. A promise from either fails that task.
  */
 export interface Serializer {
   /** Returns bytes, a text, or anything else that can be cloned. Bytes are copied at once, so it may reuse them. */
@@ -13,11 +15,18 @@ export interface Serializer {
 export const isSerializer = (given: unknown): given is Serializer =>
   typeof Object(given).encode === 'function' && typeof Object(given).decode === 'function';
 
+/** A promise would be taken for the value, and its rejection would end the process. */
+export function refusePromise<T>(value: T, option = 'serializer'): T {
+  if (!isThenable(value)) return value;
+  value.then(undefined, () => undefined);
+  throw new TypeError(`${option} must be synchronous, got a promise`);
+}
+
 export const encodeWith = (serializer: Serializer | undefined, value: unknown): unknown =>
-  serializer && value !== undefined ? serializer.encode(value) : value;
+  serializer && value !== undefined ? refusePromise(serializer.encode(value)) : value;
 
 export const decodeWith = (serializer: Serializer | undefined, data: unknown): unknown =>
-  serializer && data !== undefined ? serializer.decode(data) : data;
+  serializer && data !== undefined ? refusePromise(serializer.decode(data)) : data;
 
 /** Copies bytes that an encoder may write over. The `slice` of a `Buffer` would not. */
 export const keptBytes = (data: unknown): unknown =>

@@ -1,7 +1,7 @@
 import { describeThrown } from '../errors/describe-thrown.js';
 import { OptionError } from '../errors/error-classes.js';
 import { pack, unpack } from '../serialization/pack-values.js';
-import type { Serializer } from '../serialization/serializer.js';
+import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
 import type { Packed } from '../serialization/value-format.js';
 
 /** A known value as a serializer has encoded it. Undefined stands for no serializer. */
@@ -20,12 +20,6 @@ type Side = 'pool' | 'worker';
 /** Each side has keys of its own, so the other cannot know them from its own sample. */
 const known = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
 
-/** An asynchronous serializer is refused with an error. Its own rejection must not end the process before that. */
-function handled<T>(value: T): T {
-  Promise.resolve(value).catch(() => undefined);
-  return value;
-}
-
 /**
  * The value is encoded twice. If the serializer remembers its keys, nobody else can read the second one.
  *
@@ -33,8 +27,8 @@ function handled<T>(value: T): T {
  */
 export function sampleOf(serializer: Serializer | undefined, side: Side): Sample {
   try {
-    handled(serializer?.encode(known(side)));
-    return serializer && pack(handled(serializer.encode(known(side))));
+    encodeWith(serializer, known(side));
+    return serializer && pack(encodeWith(serializer, known(side)));
   } catch (thrown) {
     const wanted = 'serializer must encode any plain data, at once, to something that can be cloned';
     throw new OptionError('serializer', serializer, `${wanted}: ${describeThrown(thrown)}`);
@@ -45,7 +39,7 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Sample
 export function canRead(serializer: Serializer | undefined, sample: Sample | null, side: Side): boolean {
   if (!serializer || !sample) return !serializer && sample === undefined;
   try {
-    return JSON.stringify(handled(serializer.decode(unpack(sample)))) === JSON.stringify(known(side));
+    return JSON.stringify(decodeWith(serializer, unpack(sample))) === JSON.stringify(known(side));
   } catch {
     return false;
   }
@@ -63,7 +57,7 @@ export function serializerMisfit(serializer: Serializer | undefined, offer: Seri
         ? 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module'
         : 'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: give both the same one, synchronous and without state';
   try {
-    handled(serializer?.decode(unpack(sampleOf(serializer, 'pool') as Packed)));
+    if (serializer) decodeWith(serializer, unpack(sampleOf(serializer, 'pool') as Packed));
   } catch (thrown) {
     why += `. Its decode throws ${describeThrown(thrown)}`;
   }

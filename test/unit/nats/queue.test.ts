@@ -437,6 +437,17 @@ it('gives a codec bytes of its own, which it may view from their start and chang
   expect(await letters()).toMatchObject([{ data: 0.1, error: { message: '0.1' }, bytes }]);
 });
 
+it('refuses a promise from its codec, and leaves no rejection unhandled', async () => {
+  const rejected = () => Promise.reject(new Error('not now')) as never;
+  const codec = { encode: (n: number) => (n === 2 ? rejected() : String(n)), decode: rejected };
+  const message = 'codec must be synchronous, got a promise';
+  const { queue, letters } = await queueOf([1], { codec });
+  await expect(queue.add(2)).rejects.toThrow(message);
+  watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 1 }));
+  await pass(2_000);
+  expect(await letters()).toMatchObject([{ data: undefined, error: { message } }]);
+});
+
 it('tells of a task that cannot be added while its source is silent, and reads no further', async () => {
   const { queue } = await queueOf([]);
   vi.spyOn(server.js, 'publish').mockRejectedValueOnce(new RangeError('too large'));

@@ -6,7 +6,7 @@ import { MAX_ARGUMENTS } from '../../../base/interop/moved-value.js';
 import type { Serializers } from '../../../base/interop/threads-js-serializers.js';
 import { pack, unpack } from '../../../base/serialization/pack-values.js';
 import { SeenObjects } from '../../../base/serialization/seen-objects.js';
-import type { Serializer } from '../../../base/serialization/serializer.js';
+import { decodeWith, encodeWith, type Serializer } from '../../../base/serialization/serializer.js';
 import { hasNoNames } from '../../../base/serialization/value-format.js';
 
 /** The only property of an object that stands for a value which JSON cannot hold. */
@@ -39,7 +39,7 @@ export function toText(value: unknown, serializer?: Serializer): string {
   if (value === undefined) return `{"${PACKED}":[]}`;
   if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value))
     return JSON.stringify(value);
-  if (serializer) return `{"${ENCODED}":${packedText(serializer.encode(value))}}`;
+  if (serializer) return `{"${ENCODED}":${packedText(encodeWith(serializer, value))}}`;
   return serializedText(value) ?? packedText(value);
 }
 
@@ -73,7 +73,7 @@ function serializedText(value: unknown): string | undefined {
 export function fromText(parsed: unknown, serializer?: Serializer): unknown {
   if (isEncoded(parsed)) {
     try {
-      if (serializer) return serializer.decode(fromText(parsed[ENCODED]));
+      if (serializer) return decodeWith(serializer, fromText(parsed[ENCODED]));
     } catch (cause) {
       const message = `the serializer cannot decode a value in the journal: ${describeThrown(cause)}`;
       throw new RearguardError(message, { cause });

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { classNameOf } from '../../../base/errors/describe-value.js';
-import type { Serializer } from '../../../base/serialization/serializer.js';
+import { encodeWith, type Serializer } from '../../../base/serialization/serializer.js';
 import type { CheckedRun } from '../options/check-nats-options.js';
 
 /** What lies deeper is not compared, so that no stack overflows. */
@@ -83,7 +83,7 @@ function hashOfObject(value: object, depth: number, serializer?: Serializer, see
 /** An instance, such as a `URL`, may keep its data where only the serializer finds it. */
 function hashOfEncoded(value: object, serializer: Serializer): number {
   try {
-    return hashOf(serializer.encode(value), 0);
+    return hashOf(encodeWith(serializer, value), 0);
   } catch {
     return 0;
   }

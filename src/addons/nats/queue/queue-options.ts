@@ -1,5 +1,5 @@
 import { classNameOf, describeValue } from '../../../base/errors/describe-value.js';
-import { keptBytes } from '../../../base/serialization/serializer.js';
+import { keptBytes, refusePromise } from '../../../base/serialization/serializer.js';
 import { callable, checkAll, flag, isRecord, need, or, type Rules, whole } from '../../../platform/option-rules.js';
 import { connection, identifier, silenceTimeout } from '../options/check-nats-options.js';
 import { replicasRule } from '../options/shared-limits.js';
@@ -37,8 +37,8 @@ const jsonCodec = (utf8 = new TextDecoder('utf-8', { fatal: true })): QueueCodec
 
 /** The client's bytes are a view of all that came with them, and a dead letter needs them unchanged. */
 const onCopies = (codec: QueueCodec<unknown>): QueueCodec<unknown> => ({
-  encode: (task) => codec.encode(task),
-  decode: (body) => codec.decode(keptBytes(body) as Uint8Array),
+  encode: (task) => refusePromise(codec.encode(task), 'codec'),
+  decode: (body) => refusePromise(codec.decode(keptBytes(body) as Uint8Array), 'codec'),
 });
 
 const matching = (wanted: string, pattern: RegExp) =>

@@ -2,7 +2,7 @@ import type { ConnectionOptions, MsgHdrs, NatsConnection } from '@nats-io/transp
 import type { Outcome } from '../../../base/contract/outcome.js';
 import type { Scheduler } from '../../../base/contract/scheduler.js';
 
-/** How a task becomes the body of a message, and back. A `Packr` of msgpackr fits. */
+/** How a task becomes the body of a message, and back. Both functions are synchronous. A `Packr` of msgpackr fits. */
 export interface QueueCodec<T> {
   /** Returns the body. A string is sent as UTF-8. If it throws, `add` rejects. */
   encode(task: T): Uint8Array | string;
