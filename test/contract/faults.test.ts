@@ -12,6 +12,7 @@ import { expect, it } from 'vitest';
 import { describeBoth, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
 import { all, fixture, latest, report, until } from '../support/mission.js';
+import { withoutExtensions } from '../support/start-timeout.js';
 
 describeBoth((hire) => {
   it('errors with all that the solver has thrown, and releases the scheduler', async () => {
@@ -124,7 +125,7 @@ describeBoth((hire) => {
     const crew = hire(options);
     const error = await crew.failure(crew.mission(jobs(1)));
     expect(error).toBeInstanceOf(SpawnError);
-    expect(`${error.message} ${error.cause}`).toMatch(why);
+    expect(withoutExtensions(`${error.message} ${error.cause}`)).toMatch(why);
   });
 
   it('delivers what was pulled before the scheduler threw', async () => {

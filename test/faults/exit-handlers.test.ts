@@ -4,6 +4,7 @@ import { read } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Gate, gate, sharedCells } from '../support/gate.js';
 import { closed, echoes, expectEnd, mission, open, until } from '../support/mission.js';
+import { withoutExtensions } from '../support/start-timeout.js';
 
 expectNothingLeftBehind();
 
@@ -67,6 +68,8 @@ it('exit handlers run when a worker is given up that was not ready in time', asy
     setupData: { onExit: onExit.cells, holdsThread: true, hangSetup: true },
   });
   expect(failure?.error).toBeInstanceOf(SpawnError);
-  expect(String(failure?.error)).toContain('was not ready within 2000 ms (startTimeout): its setup has not ended');
+  expect(withoutExtensions(failure?.error)).toContain(
+    'was not ready within 2000 ms (startTimeout): its setup has not ended',
+  );
   expect(exits(onExit)).toBe(3);
 });

@@ -3,6 +3,7 @@ import { fromThread, openPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { anyWorker, type Deed, fixture, mission, typedFixture } from '../support/mission.js';
+import { withoutExtensions } from '../support/start-timeout.js';
 
 expectNothingLeftBehind();
 
@@ -65,9 +66,7 @@ it.each([
 ])('gives up after startTimeout when %s', async (_, options, why) => {
   const { failure } = await mission(tasks, { size: 1, startTimeout: 150, ...options });
   expect(failure?.error).toBeInstanceOf(SpawnError);
-  // On a busy machine the pool waits a multiple of the limit.
-  const message = String(failure?.error).replace(/\d+ ms \(startTimeout × \d\)/, '150 ms (startTimeout)');
-  expect(message).toContain(`was not ready within 150 ms (startTimeout)${why}`);
+  expect(withoutExtensions(failure?.error)).toContain(`was not ready within 150 ms (startTimeout)${why}`);
 });
 
 it('ends with what the factory threw', async () => {

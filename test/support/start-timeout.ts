@@ -1,0 +1,3 @@
+/** On a busy machine the pool waits a multiple of `startTimeout`. Returns the message as an idle machine gives it. */
+export const withoutExtensions = (error: unknown): string =>
+  String(error).replace(/(\d+) ms \(startTimeout × (\d+)\)/, (_, ms, times) => `${ms / times} ms (startTimeout)`);
