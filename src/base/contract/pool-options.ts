@@ -249,6 +249,7 @@ export interface PoolOptions<T = unknown> {
   /**
    * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
    * is tried. Default 30,000. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
+   * If Node's thread pool is too busy to load the file, the worker gets this time again, up to ten times in all.
    */
   readonly startTimeout?: number | undefined;
   /**

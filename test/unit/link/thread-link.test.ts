@@ -29,6 +29,7 @@ class FakeThread {
   welcome: WorkerInit | undefined;
   /** Whether the thread exposes its control module. */
   answers = true;
+  afterThreadPoolWork = (then: () => void): void => then();
   events: ThreadEvents | undefined;
   receive: (frame: UpFrame) => void = () => undefined;
   /** The thread has closed its port, as it does during a native call. */
@@ -93,7 +94,7 @@ vi.mock('#platform', () => ({
   debugging: undefined,
   clockOrigin: () => 1234,
   warnOfLowerLimit: () => undefined,
-  afterThreadPoolWork: (then: () => void) => then(),
+  afterThreadPoolWork: (then: () => void) => thread.current?.afterThreadPoolWork(then),
   startThread: (_source: unknown, _options: unknown, events: ThreadEvents) => {
     const { current } = thread;
     if (current) current.events = events;
@@ -152,6 +153,21 @@ describe('the start of a thread', () => {
     fake.exits(1);
     expect(fake.losses).toMatchObject([{ atStart: true, forced: false, exitCode: 1 }]);
     expect(fake.losses[0]?.reason).toBe('was not ready within 30000 ms (startTimeout): its setup has not ended');
+  });
+
+  it.each([
+    [1, '30000 ms (startTimeout)'],
+    [1_000, '60000 ms (startTimeout × 2)'],
+  ])('keeps its limit if the file loads while the thread pool takes %i ms to answer', async (ms, limit) => {
+    const fake = new FakeThread();
+    fake.afterThreadPoolWork = (then) => void fake.clock.schedule(then, ms);
+    fake.link();
+    fake.pass(30_000);
+    await settled();
+    fake.pass(ms + 30_000);
+    expect(fake.posted).toEqual([{ type: 'exit' }]);
+    fake.exits(1);
+    expect(fake.losses[0]?.reason).toBe(`was not ready within ${limit}: its setup has not ended`);
   });
 });
 

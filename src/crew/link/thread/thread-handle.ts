@@ -252,7 +252,7 @@ export class ThreadHandle<Down, Up> {
         this.fail(startTimedOut({ startTimeout, times, progress: this.progress, wasBusy }, this.file));
       if (this.portSent) return reportTimeout(false);
       afterThreadPoolWork(() => {
-        if (this.portSent || this.phase !== 'starting' || this.exitRequested) return;
+        if (this.phase !== 'starting' || this.exitRequested) return;
         const isBusy = this.config.clock.now() - askedAt > BUSY_MS;
         if (isBusy && times < MAX_START_PERIODS) this.awaitStart(times + 1);
         else reportTimeout(isBusy || times > 1);
