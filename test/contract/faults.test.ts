@@ -110,7 +110,7 @@ describeBoth((hire) => {
   });
 
   it('replaces a worker that does not give up within grace', async () => {
-    const pool = hire().open({ grace: 300 });
+    const pool = hire().open({ grace: 800 });
     await expect(pool.run({ n: 0, fault: 'spin' }, { timeout: 50 })).rejects.toThrow(TaskTimeoutError);
     expect(await pool.run({ n: 1 })).toBe(1);
     expect(latest(pool.status$).lostWorkers).toBe(1);

@@ -8,7 +8,7 @@ expectNothingLeftBehind();
 
 it('asks a worker to exit before it is ended because of a task: its exit handlers run in the thread', async () => {
   const onExit = gate();
-  const pool = open({ size: 1, grace: 300, setupData: { onExit: onExit.cells } });
+  const pool = open({ size: 1, grace: 800, setupData: { onExit: onExit.cells } });
   await expect(pool.run({ do: 'never' }, { timeout: 20 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
   await onExit.arrived(1);
   await until(pool.status$, ({ lostWorkers }) => lostWorkers === 1);

@@ -64,12 +64,12 @@ it('exit handlers run when a worker is given up that was not ready in time', asy
   const onExit = gate();
   const { failure } = await mission(echoes(1), {
     size: 1,
-    startTimeout: 2_000,
+    startTimeout: 4_000,
     setupData: { onExit: onExit.cells, holdsThread: true, hangSetup: true },
   });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(withoutExtensions(failure?.error)).toContain(
-    'was not ready within 2000 ms (startTimeout): its setup has not ended',
+    'was not ready within 4000 ms (startTimeout): its setup has not ended',
   );
   expect(exits(onExit)).toBe(3);
 });

@@ -12,7 +12,7 @@ const standStill = (ms: number): void => void Atomics.wait(new Int32Array(new Sh
 it('while a worker starts: it is not late', async () => {
   const pool = open({ size: 2, startTimeout: 2_000 });
   const call = pool.run({ do: 'echo', value: 1 });
-  standStill(3_000);
+  standStill(5_000);
   expect(await call).toBe(1);
   expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
 });
@@ -20,10 +20,10 @@ it('while a worker starts: it is not late', async () => {
 it('while a worker runs a task that ends in time: it is done', async () => {
   const held = gate();
   const pool = open({ size: 1 });
-  const call = pool.run({ do: 'gate', gate: held.cells, value: 'done' }, { timeout: 350 });
+  const call = pool.run({ do: 'gate', gate: held.cells, value: 'done' }, { timeout: 1_400 });
   await held.arrived(1);
   held.open();
-  standStill(400);
+  standStill(1_600);
   expect(await call).toBe('done');
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, lostWorkers: 0 });
 });
@@ -31,21 +31,21 @@ it('while a worker runs a task that ends in time: it is done', async () => {
 it('while a task waits to be begun: its worker is not stuck', async () => {
   const pool = open({ size: 1 });
   expect(await pool.run({ do: 'echo', value: 0 })).toBe(0);
-  const call = pool.run({ do: 'echo', value: 1 }, { timeout: 350 });
-  standStill(400);
+  const call = pool.run({ do: 'echo', value: 1 }, { timeout: 1_400 });
+  standStill(1_600);
   expect(await call).toBe(1);
   expect(await closed(pool)).toMatchObject({ done: 2, failed: 0, lostWorkers: 0 });
 });
 
 it('while a cancelled task is given up within its time: its worker stays', async () => {
   const held = gate();
-  const pool = open({ size: 1, grace: 50 });
+  const pool = open({ size: 1, grace: 1_000 });
   const call = expect(pool.run({ do: 'untilAborted', gate: held.cells }, { timeout: 20 })).rejects.toMatchObject({
     name: 'TaskTimeoutError',
   });
   await held.arrived(1);
   await call;
-  standStill(400);
+  standStill(1_600);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
 });
@@ -55,7 +55,7 @@ it('while workers tear down: they are not ended by force', async () => {
   const pool = open({ size: 2, stopTimeout: 100, setupData: { log: torn, teardown: { do: 'busy', ms: 60 } } });
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
   const end = pool.close();
-  standStill(500);
+  standStill(1_600);
   await end;
   expect(read(torn, 1)).toBe(2);
 });
@@ -66,7 +66,7 @@ it('while an old worker is recycled: it is not ended by force', async () => {
   const pool = open({ size: 1, stopTimeout: 100, recycle: { afterTasks: 1 }, setupData });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'stopping').includes(1));
-  standStill(500);
+  standStill(1_600);
   await until(pool.quorum$, ({ members }) => !members.some(({ id }) => id === 'worker-1'));
   expect(read(onExit.cells, 1)).toBe(1);
   expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });

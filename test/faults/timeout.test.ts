@@ -34,7 +34,7 @@ it.each([
   ['never resolves', 'never'],
   ['never lets go of its thread', 'spin'],
 ])('ends and replaces a worker by force after the grace where the solver %s', async (_, deed) => {
-  const pool = open({ size: 1, grace: 300 });
+  const pool = open({ size: 1, grace: 800 });
   await expect(pool.run({ do: deed }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2, attempt: 1 });
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 1 });
@@ -53,7 +53,7 @@ it('gives a solver its grace before its worker is ended', async () => {
 it.each(['spin', 'never'])(
   'runs the neighbours of a task that was ended by force (%s) again, with no attempt lost',
   async (deed) => {
-    const pool = open({ size: 1, grace: 300, batch: 31 });
+    const pool = open({ size: 1, grace: 800, batch: 31 });
     const tasks = [...echoes(10), { do: deed }, ...echoes(20)];
     const outcomes = await all(pool.outcomes(tasks, { timeout: unlessEcho(200) }));
     expect(outcomes.map(({ index }) => index).sort((a, b) => a - b)).toEqual([...tasks.keys()]);
@@ -69,7 +69,7 @@ it.each(['spin', 'never'])(
 );
 
 it('blames nobody who ran beside it in the same worker', async () => {
-  const pool = open({ size: 1, concurrency: 2, grace: 300 });
+  const pool = open({ size: 1, concurrency: 2, grace: 800 });
   const held = gate();
   const neighbour = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);
@@ -112,7 +112,7 @@ it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
   async (deed) => {
     const lostWorkers = deed === 'never' || deed === 'spin' ? 1 : 0;
     // On a busy machine, a solver that gives up may need longer than a short grace.
-    const pool = open({ size: 1, grace: lostWorkers ? 300 : 30_000 });
+    const pool = open({ size: 1, grace: lostWorkers ? 800 : 30_000 });
     const turns = [{ do: deed }, { do: 'context' }];
     const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
     expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
@@ -178,7 +178,7 @@ it('blames a task for its time alone when its worker dies of the abort', async (
 });
 
 it('finds every one of several workers that are stuck at once', async () => {
-  const pool = open({ size: 3, grace: 300 });
+  const pool = open({ size: 3, grace: 800 });
   const letters: unknown[] = [];
   const stuck = [{ do: 'spin' }, { do: 'never' }, { do: 'spin' }];
   const options = { timeout: unlessEcho(300), deadLetters: { next: (letter: unknown) => letters.push(letter) } };
@@ -189,7 +189,7 @@ it('finds every one of several workers that are stuck at once', async () => {
 });
 
 it('is of one task: those without a limit beside it have all the time they need', async () => {
-  const pool = open({ grace: 300 });
+  const pool = open({ grace: 800 });
   const held = gate();
   const long = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);

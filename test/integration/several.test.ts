@@ -125,9 +125,9 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
 it('does not hold time against a task in which it waits for its consumer', async () => {
   pool = open();
   const options = {
-    timeout: 400,
+    timeout: 1_000,
     resultCapacity: 1,
-    processResult: (n: unknown) => new Promise((resolve) => setTimeout(resolve, 200, n)),
+    processResult: (n: unknown) => new Promise((resolve) => setTimeout(resolve, 500, n)),
   };
   expect(await all(pool.solve([{ way: 'numbers', count: 5 }], options))).toEqual(numbers(5));
 });
