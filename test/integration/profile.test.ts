@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { OptionError, RearguardError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
+import { gate } from '../support/gate.js';
 import { closed, fixture, open, until } from '../support/mission.js';
 import { start } from '../support/programs.js';
 
@@ -16,21 +17,25 @@ const functionsIn = (profile: string): string[] =>
 
 it('records the worker that has a task, even if that never returns to the event loop', async () => {
   const pool = open();
-  const task = pool.run({ do: 'litter', ms: 400 });
-  expect(functionsIn(await pool.profile({ ms: 50 }))).toContain('litter');
+  const held = gate();
+  const task = pool.run({ do: 'spinAtGate', gate: held.cells });
+  expect(functionsIn(await pool.profile({ ms: 50 }))).toContain('spinAtGate');
+  held.open();
   await task;
   await closed(pool);
 });
 
 it('records the worker that is asked for', async () => {
   const pool = open();
-  const task = pool.run({ do: 'litter', ms: 400 });
+  const held = gate();
+  const task = pool.run({ do: 'spinAtGate', gate: held.cells });
   const states = ['busy', 'idle'];
   const { workers } = await until(pool.status$, (now) =>
     states.every((state) => now.workers.some((worker) => worker.state === state)),
   );
   const idle = workers.find(({ state }) => state === 'idle');
-  expect(functionsIn(await pool.profile({ ms: 50, worker: idle?.id }))).not.toContain('litter');
+  expect(functionsIn(await pool.profile({ ms: 50, worker: idle?.id }))).not.toContain('spinAtGate');
+  held.open();
   await task;
   await closed(pool);
 });
