@@ -83,10 +83,13 @@ it('lets the old one finish what it has', async () => {
 it('keeps the old one while its replacement cannot be started', async () => {
   const counter = sharedCells(1);
   const fails = { do: 'throw', message: 'no connection' };
-  const pool = open({ size: 1, recycle: { aboveHeapMb: 1 }, setupData: { counter, setups: { 2: fails } } });
+  const third = gate();
+  const setups = { 2: fails, 3: { do: 'gate', gate: third.cells } };
+  const pool = open({ size: 1, recycle: { aboveHeapMb: 1 }, setupData: { counter, setups } });
   expect(await all(pool.solve(echoes(20)))).toHaveLength(20);
   await until(pool.status$, ({ lostWorkers }) => lostWorkers === 1);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
+  third.open();
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(3));
   expect(await closed(pool)).toMatchObject({ done: 21, retried: 0, lostWorkers: 1 });
 });

@@ -1,6 +1,8 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
+import { countUp } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
+import { gate } from '../support/gate.js';
 import { all, anyWorker, closed, echoes, expectEnd, open, report, until } from '../support/mission.js';
 
 expectNothingLeftBehind();
@@ -28,8 +30,14 @@ it('does not hold up the others, and counts as unsettled', async () => {
 
 it('is finished by close(), which loses nothing that waits', async () => {
   const pool = open();
-  const results = all(pool.solve([second, ...echoes(5)], { retry: { attempts: 2, delay: 150 } }));
-  await until(pool.status$, ({ waitingRetry }) => waitingRetry === 1);
+  // The status is sampled, and may miss so short a wait.
+  const waiting = gate();
+  const delay = (): number => {
+    countUp(waiting.cells, 1);
+    return 150;
+  };
+  const results = all(pool.solve([...echoes(5), second], { retry: { attempts: 2, delay } }));
+  await waiting.arrived(1);
   expect(await closed(pool)).toMatchObject({ pulled: 6, done: 6, cancelled: 0, retried: 1 });
   expect(await results).toContain('second');
 });

@@ -118,7 +118,7 @@ it('while it is draining', async () => {
 
 it.each([
   ['that still end', 'gate', 5_000],
-  ['that never end', 'never', 50],
+  ['that never end', 'never', 1_000],
 ])('while the workers are in teardowns %s', async (_, deed, stopTimeout) => {
   const held = gate();
   const setupData = { teardown: { do: deed, gate: held.cells } };

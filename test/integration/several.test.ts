@@ -72,10 +72,9 @@ it('streams them while the task runs', async () => {
 
 it('lets results of a generator that computes leave while it goes on', async () => {
   pool = open();
-  const at: number[] = [];
-  await all(pool.solve([{ way: 'slow', count: 8, ms: 20 }], { processResult: () => at.push(performance.now()) }));
-  expect(at).toHaveLength(8);
-  expect((at.at(-1) as number) - (at[0] as number)).toBeGreaterThan(100);
+  const log = newLog();
+  const processResult = () => Atomics.add(log, 0, 1);
+  expect(await all(pool.solve([{ way: 'slow', count: 8, ms: 20, log }], { processResult }))).toEqual(numbers(8));
 });
 
 describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
