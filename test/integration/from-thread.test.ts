@@ -15,6 +15,7 @@ import {
   typedFixture,
   until,
 } from '../support/mission.js';
+import { withoutExtensions } from '../support/start-timeout.js';
 import { waitFor } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -303,9 +304,7 @@ describe('the failure of a scheduler in a thread', () => {
 
   it('by a file that exposes nothing is one after startTimeout', async () => {
     const { failure } = await mission(fromThread<Deed>(fixture('exposes-nothing.worker.mjs')), { startTimeout: 400 });
-    expect(String(failure?.error)).toMatch(
-      /was not ready within (400 ms \(startTimeout\)|\d+ ms \(startTimeout × \d\))/,
-    );
+    expect(withoutExtensions(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
   });
 
   it('by running out of memory says so', async () => {

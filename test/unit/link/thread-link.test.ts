@@ -169,6 +169,19 @@ describe('the start of a thread', () => {
     fake.exits(1);
     expect(fake.losses[0]?.reason).toBe(`was not ready within ${limit}: its setup has not ended`);
   });
+
+  it('is ended after ten times its limit if the thread pool never answers', () => {
+    const fake = new FakeThread();
+    fake.answers = false;
+    fake.afterThreadPoolWork = () => undefined;
+    fake.link();
+    fake.pass(299_999);
+    expect(fake.terminations).toBe(0);
+    fake.pass(1);
+    expect(fake.terminations).toBe(1);
+    fake.exits(1);
+    expect(fake.losses[0]?.reason).toMatch(/within 300000 ms \(startTimeout × 10\).*UV_THREADPOOL_SIZE/);
+  });
 });
 
 describe('a hook that fails', () => {

@@ -243,19 +243,21 @@ export class ThreadHandle<Down, Up> {
    * Starts the start timeout. If files cannot be loaded meanwhile, which is not the thread's fault, the thread gets the
    * same time again.
    */
-  private awaitStart(times: number): void {
+  private awaitStart(times: number, periods = 1): void {
     const { startTimeout } = this.config;
-    this.setTimer(startTimeout, () => {
+    this.setTimer(periods * startTimeout, () => {
       if (debugging?.suspends('startTimeout')) return this.awaitStart(times);
       const askedAt = this.config.clock.now();
       const reportTimeout = (wasBusy: boolean): void =>
         this.fail(startTimedOut({ startTimeout, times, progress: this.progress, wasBusy }, this.file));
       if (this.portSent) return reportTimeout(false);
+      if (times === MAX_START_PERIODS) return reportTimeout(true);
+      // The thread pool may never answer.
+      this.awaitStart(MAX_START_PERIODS, MAX_START_PERIODS - times);
       afterThreadPoolWork(() => {
         if (this.phase !== 'starting' || this.exitRequested) return;
-        const isBusy = this.config.clock.now() - askedAt > BUSY_MS;
-        if (isBusy && times < MAX_START_PERIODS) this.awaitStart(times + 1);
-        else reportTimeout(isBusy || times > 1);
+        if (this.config.clock.now() - askedAt > BUSY_MS) this.awaitStart(times + 1);
+        else reportTimeout(times > 1);
       });
     });
   }
