@@ -7,6 +7,8 @@ import { fromReading, type Reading } from './from-async-iterable.js';
 /** The part of a `Readable` that is used, from `node:stream` or the npm package `readable-stream`. */
 export interface NodeReadable<T> extends AsyncIterable<T> {
   readonly destroyed?: boolean;
+  /** Only in `minipass`, which has no `_readableState`. */
+  readonly emittedEnd?: boolean;
   readonly readableObjectMode?: boolean;
   /** Absent in `streamx`, whose buffer is left alone. */
   readonly readableLength?: number;
@@ -24,7 +26,7 @@ export interface NodeReadable<T> extends AsyncIterable<T> {
 
 /**
  * Reads a Node stream as an async iterable. A stream that is destroyed before its end fails, at any moment and with or
- * without an error.
+ * without an error. One that has emitted `end` completes, unless it was destroyed with unread chunks.
  *
  * **Cancellation**: a drain reads what the stream has buffered or is fetching, and then destroys it. `close()` destroys
  * it at once: what it has buffered or pushes later is dropped. Errors that it emits afterwards are ignored, because many
@@ -44,7 +46,14 @@ function readingOf<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): Rea
   const own = stream[Symbol.asyncIterator]();
   let isLeft = false;
   let isIdle: (() => boolean) | undefined;
+  // Some streams, such as unzipper's, emit `end` themselves, so their state does not show it.
+  let hasEmittedEnd = false;
+  const onEnd = (): void => {
+    hasEmittedEnd = true;
+  };
+  stream.on('end', onEnd);
   const removeListeners = (): void => {
+    stream.removeListener('end', onEnd);
     stream.removeListener('error', ignore);
     stream.removeListener('close', removeListeners);
   };
@@ -67,7 +76,7 @@ function readingOf<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): Rea
       try {
         const step = await own.next();
         if (!step.done) return step;
-        if (endedEarly(stream)) throw new SourceError('the Node stream was destroyed before its end');
+        if (endedEarly(stream, hasEmittedEnd)) throw new SourceError('the Node stream was destroyed before its end');
       } catch (error) {
         if (!isLeft) {
           leave();
@@ -144,8 +153,12 @@ function takeBuffer<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): T[
   return chunks;
 }
 
-// Node itself rejects, but `readable-stream` 3, still common, ends without an error. `ended` means that all data is in
+// Node itself rejects, but `readable-stream` 3 and `minipass` end without an error. `ended` means that all data is in
 // the buffer, whose length `streamx` does not report.
-function endedEarly<T>({ destroyed, _readableState: state }: NodeReadable<T>): boolean {
-  return destroyed === true && state !== undefined && !(state.ended && !state.length);
+function endedEarly<T>(
+  { destroyed, emittedEnd, _readableState: state }: NodeReadable<T>,
+  hasEmittedEnd: boolean,
+): boolean {
+  if (destroyed !== true) return false;
+  return state ? !(hasEmittedEnd || state.ended) || !!state.length : emittedEnd === false;
 }
