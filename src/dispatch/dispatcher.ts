@@ -2,6 +2,7 @@ import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/co
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import type { CloneCheck } from '../base/serialization/clone-warning.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
 import { encodeToKeep } from '../base/serialization/pack-values.js';
 import { decodeWith, encodeWith } from '../base/serialization/serializer.js';
@@ -43,7 +44,7 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   sick?(worker: WorkerId, error: unknown): void;
   warn?(message: string): void;
   readonly serializer?: PoolSerializer | undefined;
-  readonly checkClones?: boolean | undefined;
+  readonly checkClones?: CloneCheck | undefined;
   /** Called if a policy cannot go on, or cannot be loaded. It must cancel all feeds. */
   failed?(error: unknown): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */

@@ -64,7 +64,7 @@ export class Outbox {
     this.welcome = welcome;
     this.env = env;
     this.shared = shared;
-    this.writer = new ValueWriter(welcome, shared?.outbox ?? new Uint8Array(OUTBOX_BYTES));
+    this.writer = new ValueWriter(welcome, shared?.outbox ?? new Uint8Array(OUTBOX_BYTES), 'result');
     this.memory = memoryGauge(welcome.reportsMemory, env);
   }
 

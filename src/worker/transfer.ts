@@ -47,7 +47,7 @@ export function snapshotResult(
   const moved = rules.remote ? undefined : toMove(list);
   try {
     if (moved) {
-      const packed = pack(value, rules, moved);
+      const packed = pack(value, rules, moved, root);
       // A buffer that cannot move would be copied, even if the value does not need it.
       const needed = moved.filter((item) => (packed as unknown[]).includes(item));
       const [message, taken] = structuredClone([packed, needed] as const, { transfer: moved as never });

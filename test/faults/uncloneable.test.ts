@@ -17,6 +17,7 @@ it.each([
   const letters: { error: Error; task: unknown }[] = [];
   const { results, failure } = await mission([...bystanders, task, ...bystanders], {
     batch: 16,
+    checkClones: true,
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
@@ -35,10 +36,10 @@ it('lets all through that clones in some form where it is told to', async () => 
   expect(results).toEqual(expect.arrayContaining([{ rows: [{}, { signal: {} }] }, [{}]]));
 });
 
-it('refuses a message and setup data that would arrive empty, unless it is told not to', async () => {
+it('refuses a message and setup data that would arrive empty, with checkClones', async () => {
   const value = { signal: new AbortController().signal };
-  expect(() => open({ setupData: value })).toThrow('setupData.signal is an AbortSignal');
-  const pool = open();
+  expect(() => open({ setupData: value, checkClones: true })).toThrow('setupData.signal is an AbortSignal');
+  const pool = open({ checkClones: true });
   expect(() => pool.broadcast(value)).toThrow('message.signal is an AbortSignal');
   await closed(pool);
   await closed(open({ setupData: value, checkClones: false }));

@@ -284,7 +284,10 @@ describe('a pool and a worker that disagree', () => {
   });
 
   it('without one, the error about an instance advises it', async () => {
-    await using pool = openPool(inlineWorker((task: unknown) => task));
+    await using pool = openPool(
+      inlineWorker((task: unknown) => task),
+      { checkClones: true },
+    );
     await expect(pool.run(order(1).prices)).rejects.toThrow(/is a Money.*use the option serializer/);
   });
 });

@@ -221,7 +221,7 @@ describe('beside threads.js', () => {
   it('applies the serializers across hosts, and refuses them in a stored run', async () => {
     const where = { connection: inlineNats(), name: 'money' };
     const host = serveWorkers({ ...where, worker: file('module.worker.mjs'), size: 1, spread: true });
-    const pool = openNatsPool<unknown, unknown>(where);
+    const pool = openNatsPool<unknown, unknown>({ ...where, checkClones: true });
     expect(centsOf(await pool.run([new Money(21)], { solver: 'double' }))).toBe(42);
     expect((await all(pool.solve([[2]], { solver: 'coins' }))).map(centsOf)).toEqual([1, 1]);
     await expect(pool.run([new Money(5)], { solver: 'withdraw' })).rejects.toMatchObject({

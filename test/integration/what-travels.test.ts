@@ -12,7 +12,7 @@ expectNothingLeftBehind();
 async function openHosted() {
   const where = { connection: inlineNats(), name: 'travels' };
   const host = serveWorkers({ ...where, worker: anyWorker, size: 1 });
-  const pool = openNatsPool<Deed, unknown>(where);
+  const pool = openNatsPool<Deed, unknown>({ ...where, checkClones: true });
   return {
     run: (task: Deed) => pool.run(task),
     async [Symbol.asyncDispose]() {
@@ -23,8 +23,8 @@ async function openHosted() {
 }
 
 const WAYS = {
-  threads: () => open({ size: 1 }),
-  processes: () => open({ size: 1, isolation: 'process' }),
+  threads: () => open({ size: 1, checkClones: true }),
+  processes: () => open({ size: 1, checkClones: true, isolation: 'process' }),
   hosts: openHosted,
 };
 
@@ -34,7 +34,10 @@ it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (co
 });
 
 it('inline workers get what threads get', async () => {
-  await using pool = openPool(inlineWorker(({ value }: { value: unknown }) => value));
+  await using pool = openPool(
+    inlineWorker(({ value }: { value: unknown }) => value),
+    { checkClones: true },
+  );
   expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
 });
 

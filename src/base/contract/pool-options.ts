@@ -363,19 +363,21 @@ export interface PoolOptions<T = unknown> {
    */
   readonly serializer?: Serializer | undefined;
   /**
-   * Whether values that would be silently changed by cloning are refused. These are:
+   * Whether to reject values that cloning would silently change. These are:
    * - objects that arrive empty: `Headers`, `AbortSignal`, `URL` on Node 20, and instances of classes that keep all
    *   their data in private fields;
    * - maps, sets and dates with properties of their own;
    * - errors that lose their `code`, `errors` or `name`.
    *
-   * Tasks, results, child tasks, broadcasts and `setupData` are checked. A value that would be changed is refused with
-   * a `DataCloneError` that names its path, like a value that cannot be cloned at all. Getters are not called. At most
+   * The check is a heuristic: it cannot tell an instance with private fields from one with no data, such as an empty
+   * protobuf message. So only `true` rejects a value, with a `DataCloneError` that names its path. `false` turns it off.
+   *
+   * Tasks, results, child tasks, progress, broadcasts and `setupData` are checked. Getters are not called. At most
    * 10,000 values of each task or result are checked. An array of more than 64 elements is skipped if its first, middle
    * and last element are primitive.
    *
-   * Default: true, unless `NODE_ENV` is `production`. In browsers: true only if the bundler sets `NODE_ENV` to
-   * something else.
+   * Default: warn once per pool. The value is still sent. Nothing is checked if `NODE_ENV` is `production`, or in
+   * browsers if the bundler does not set it.
    */
   readonly checkClones?: boolean | undefined;
 }

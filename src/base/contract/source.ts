@@ -1,3 +1,4 @@
+import type { CloneCheck } from '../serialization/clone-warning.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { FailedAttempt } from './outcome.js';
 import type { Pausable } from './pause.js';
@@ -118,7 +119,7 @@ export interface SourceStartOptions {
   /** Times the pulls from an iterable. Default: the real one. */
   readonly eventLoop?: EventLoop | undefined;
   /** Whether tasks that cloning would silently change are refused, if tasks are cloned at all. Default false. */
-  readonly checkClones?: boolean | undefined;
+  readonly checkClones?: CloneCheck | undefined;
   /** Decodes the tasks of a scheduler thread. Default: none. */
   readonly serializer?: Serializer | undefined;
   /** Maximum time until the scheduler is ready. */

@@ -7,8 +7,8 @@ import { ValueReader } from './value-reader.js';
 import { ValueWriter } from './value-writer.js';
 
 /** Packs one value. See `ValueWriter`, also for what it throws. */
-export function pack(value: unknown, rules: CloneRules = {}, moved?: TransferList): Packed {
-  const writer = new ValueWriter(rules);
+export function pack(value: unknown, rules: CloneRules = {}, moved?: TransferList, root?: CloneRoot): Packed {
+  const writer = new ValueWriter(rules, undefined, root);
   writer.write(value, moved);
   return writer.take();
 }
@@ -37,7 +37,7 @@ export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, ser
   const value = encodeWith(serializer, given);
   if (Object(value) !== value && typeof value !== 'symbol') return value;
   try {
-    return unpack(detach(pack(value, rules)));
+    return unpack(detach(pack(value, rules, undefined, root)));
   } catch (thrown) {
     throw cloneError(root, value, thrown);
   }

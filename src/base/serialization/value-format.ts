@@ -1,3 +1,5 @@
+import type { CloneCheck } from './clone-warning.js';
+
 /**
  * Values as bytes. A list also holds the _natives_: parts that only the structured clone of the platform can carry, such
  * as shared memory, or that it carries faster, such as large buffers. Beside them, a few bytes travel as a text.
@@ -8,8 +10,7 @@ export const isPacked = (message: unknown): message is Packed => ArrayBuffer.isV
 
 /** What may travel to the other end. */
 export interface CloneRules {
-  /** Whether to refuse values that cloning would silently change. */
-  readonly checkClones?: boolean | undefined;
+  readonly checkClones?: CloneCheck | undefined;
   /** Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows. */
   readonly remote?: 'another process' | 'another machine' | 'a journal' | undefined;
 }

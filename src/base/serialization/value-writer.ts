@@ -2,6 +2,7 @@ import type { TransferList } from '../contract/transfer-list.js';
 import { ByteWriter } from './byte-writer.js';
 import { lossError, refusalOf } from './clone-error.js';
 import { isPlain, isUntagged, kindOf, tagOf } from './clone-fault.js';
+import type { CloneCheck } from './clone-warning.js';
 import { changesAny, findCloneLoss } from './find-clone-loss.js';
 import { type Covers, coverOverlaps, type Span } from './overlapping-views.js';
 import { SeenObjects } from './seen-objects.js';
@@ -35,6 +36,8 @@ export class ValueWriter extends ByteWriter {
   /** Buffers among the natives. */
   private attached: Set<ArrayBuffer> | undefined;
   private readonly rules: format.CloneRules;
+  /** What a warning calls the values. */
+  private readonly root: string;
 
   // The rest is about the value that is being written.
   private readonly seen = new SeenObjects();
@@ -47,9 +50,10 @@ export class ValueWriter extends ByteWriter {
   /** Its parts that are not plain data, which cloning may change. */
   private exotic: object[] | undefined;
 
-  constructor(rules: format.CloneRules, home: Uint8Array = new Uint8Array(256)) {
+  constructor(rules: format.CloneRules, home: Uint8Array = new Uint8Array(256), root = 'task') {
     super(home);
     this.rules = rules;
+    this.root = root;
   }
 
   get hasNatives(): boolean {
@@ -94,7 +98,7 @@ export class ValueWriter extends ByteWriter {
     return count === keys.length;
   }
 
-  private anyObject(value: object, moved: TransferList | undefined, checkClones: boolean | undefined): void {
+  private anyObject(value: object, moved: TransferList | undefined, checkClones: CloneCheck | undefined): void {
     const { length } = this;
     const natives = this.natives.length;
     const shapes = this.shapes.count;
@@ -115,8 +119,11 @@ export class ValueWriter extends ByteWriter {
       }
       // Only after a record without objects is it worth trying `flatRecord`.
       if (this.seen.count > 1 || this.exotic || Array.isArray(value)) this.lastKeys = undefined;
-      if (checkClones && this.exotic && changesAny(this.exotic, moved) && findCloneLoss(value, moved))
-        throw lossError(value, moved);
+      if (checkClones && this.exotic) {
+        if (checkClones === true) {
+          if (changesAny(this.exotic, moved) && findCloneLoss(value, moved)) throw lossError(value, moved);
+        } else if (!checkClones.hasWarned && changesAny(this.exotic, moved)) checkClones.check(this.root, value, moved);
+      }
     } catch (error) {
       this.undo(length, natives, shapes);
       throw error;

@@ -24,6 +24,8 @@ export interface WorkerInit extends CloneRules {
   readonly clockOrigin: number;
   /** Whether outcomes report the memory in use. */
   readonly reportsMemory: boolean;
+  /** Whether to send a `CloneLossFrame`. It replaces the pool's `CloneWarning`, which cannot be cloned. */
+  readonly reportsCloneLoss?: boolean;
   /** Whether `Control.connect` returns the limit of the heap. */
   readonly reportsHeapLimit?: boolean;
   /** See `PoolOptions.spread`. */
@@ -45,5 +47,5 @@ export interface Control {
    */
   connect(port: unknown, welcome: WorkerInit): number | undefined;
   /** Starts the thread as a scheduler, with the function given to `exposeScheduler`. */
-  schedule(port: unknown, data: Packed, checkClones: boolean): void;
+  schedule(port: unknown, data: Packed, checkClones: boolean | 'warn'): void;
 }

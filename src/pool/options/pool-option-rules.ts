@@ -1,6 +1,7 @@
 import { nodeRules } from '#node-option-rules';
-import { isDevelopment } from '#platform';
+import { isDevelopment, warn } from '#platform';
 import type { OpenPoolOptions, PoolOptions, Recycle } from '../../base/contract/pool-options.js';
+import { type CloneCheck, CloneWarning } from '../../base/serialization/clone-warning.js';
 import { serializerRule } from '../../crew/check-worker.js';
 import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
 import {
@@ -29,15 +30,21 @@ import { type CheckedWindow, windowRule } from './window-option-rules.js';
 
 type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'outageTimeout' | 'grace';
 
+const warnOfCloneLoss = (loss: string): void =>
+  warn(
+    `${loss}. If data is missing, send plain data or use the serializer option. Set checkClones: false to hide this warning, or true to make it an error`,
+  );
+
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
-  Omit<PoolOptions, 'size' | 'recycle' | 'window' | keyof CheckedNodeOptions>,
-  'spareWorkers' | 'concurrency' | 'queueCapacity' | 'batch' | 'name' | 'checkClones' | Times
+  Omit<PoolOptions, 'size' | 'recycle' | 'window' | 'checkClones' | keyof CheckedNodeOptions>,
+  'spareWorkers' | 'concurrency' | 'queueCapacity' | 'batch' | 'name' | Times
 > &
   RoutingOptions &
   CheckedNodeOptions & {
     /** Only for pools that take `run()` calls. Undefined: no limit. */
     readonly maxQueue?: number | undefined;
+    readonly checkClones: CloneCheck;
     readonly window: CheckedWindow | undefined;
     readonly size: { readonly min: number; readonly max: number };
     readonly recycle: Checked<Recycle, 'overlap'>;
@@ -114,7 +121,8 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   spread: or(flag),
   setupData: (given) => given,
   serializer: serializerRule,
-  checkClones: (given, option) => (given === undefined ? isDevelopment() : flag(given, option)),
+  checkClones: (given, option) =>
+    given === undefined ? isDevelopment() && new CloneWarning(warnOfCloneLoss) : flag(given, option),
 });
 
 /** The rules for what an open pool has beyond that: the limits of its calls. */

@@ -1,4 +1,4 @@
-import { isDevelopment, workerProtocols } from '#platform';
+import { workerProtocols } from '#platform';
 import type { OpenSource, SourceStartOptions } from '../../base/contract/source.js';
 import type {
   DataArgument,
@@ -8,6 +8,8 @@ import type {
 } from '../../base/contract/thread-scheduler.js';
 import { SourceError } from '../../base/errors/error-classes.js';
 import { cloneOption } from '../../base/serialization/clone-option.js';
+import { describeLoss, warningOf } from '../../base/serialization/clone-warning.js';
+import { findCloneLoss } from '../../base/serialization/find-clone-loss.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../../crew/link/scheduler-link.js';
 import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
 import { type CheckedThread, checkThread } from '../check-scheduler-thread.js';
@@ -46,6 +48,7 @@ export type StartScheduler = (
  * received before are finished. This happens if
  * - `tasks` or its iterator throws,
  * - a task cannot be cloned, or the serializer throws,
+ * - the pool has `checkClones: true` and cloning changes `data` or a task,
  * - the thread cannot be started or is not ready within the pool's `startTimeout`,
  * - the thread is lost: it exits, has an uncaught error or runs out of memory.
  *
@@ -68,17 +71,26 @@ export function fromThread<T, D = unknown>(
   ...data: DataArgument<NoInfer<D>>
 ): ThreadScheduler<T> {
   checkThread(worker, workerProtocols);
-  return { fromThread: worker, data: cloneOption('fromThread.data', data[0], { checkClones: isDevelopment() }) };
+  const scheduler = { fromThread: worker, data: cloneOption('fromThread.data', data[0], {}) };
+  const fault = findCloneLoss(data[0]);
+  if (fault) dataLosses.set(scheduler, describeLoss('fromThread.data', fault));
+  return scheduler;
 }
 
+/** What cloning changed in a scheduler's `data`. It is reported when a run starts, because `checkClones` is a pool option. */
+const dataLosses = new WeakMap<object, string>();
+
 /** Opens a scheduler made by `fromThread`. */
-export function openThread<T>(
-  { fromThread: worker, data }: ThreadScheduler<T>,
-  start: StartScheduler | undefined,
-): OpenSource<T> {
+export function openThread<T>(scheduler: ThreadScheduler<T>, start: StartScheduler | undefined): OpenSource<T> {
+  const { fromThread: worker, data } = scheduler;
+  const loss = dataLosses.get(scheduler);
   const thread = checkThread(worker, workerProtocols);
-  return (sink, patience) =>
-    start
+  return (sink, patience) => {
+    if (loss && patience?.checkClones === true)
+      return failedSource(sink, new SourceError(`${loss} (checkClones): send plain data`));
+    if (loss) warningOf(patience?.checkClones)?.report(loss);
+    return start
       ? new ThreadSource(sink, (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events), patience)
       : failedSource(sink, new SourceError('nobody can start a thread for this scheduler'));
+  };
 }

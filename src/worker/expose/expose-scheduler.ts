@@ -1,5 +1,6 @@
 import { exit, later, leave, listen, now } from '#worker-platform';
 import type { MakeTasks, SchedulerModule } from '../../base/contract/thread-scheduler.js';
+import { forwardedWarning } from '../../base/serialization/clone-warning.js';
 import { unpack } from '../../base/serialization/pack-values.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import type { SchedulerDownFrame } from '../../base/wire/scheduler-frames.js';
@@ -57,12 +58,12 @@ function begin(
   { tasks, serializer }: SchedulerModule<unknown, never>,
   port: unknown,
   data: unknown,
-  checkClones: boolean,
+  checkClones: boolean | 'warn',
 ): void {
   const wire = listen<SchedulerDownFrame, unknown>(port, (frame) => runtime.receive(frame));
   const runtime = new SchedulerRuntime(tasks, data, {
     post: wire.post,
-    checkClones,
+    checkClones: checkClones === 'warn' ? forwardedWarning(wire.post) : checkClones,
     serializer,
     now,
     later,

@@ -13,6 +13,7 @@ import {
   now,
 } from '#worker-platform';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
+import { forwardedWarning } from '../../base/serialization/clone-warning.js';
 import { unpack } from '../../base/serialization/pack-values.js';
 import { ReaderCache } from '../../base/serialization/reader-cache.js';
 import type { Packed } from '../../base/serialization/value-format.js';
@@ -73,6 +74,7 @@ function begin(module: SolverModule<unknown, unknown>, port: unknown, sent: Work
   const cache = new ReaderCache(compileRecord);
   const wire = listen<unknown, unknown>(port, (message) => runtime.receive(unpackDown(message, cache)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
+  if (sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
   const captured = captureOutput?.(module, welcome.logs, wire.post);
   const runtime = new SolverRuntime({ ...module, ...captured?.module }, welcome, {
     inTask: captured?.inTask,

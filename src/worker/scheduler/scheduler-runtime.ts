@@ -4,6 +4,7 @@ import { describeValue } from '../../base/errors/describe-value.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { iteratorFrom } from '../../base/interop/iterator-protocol.js';
 import { cloneError } from '../../base/serialization/clone-error.js';
+import type { CloneCheck } from '../../base/serialization/clone-warning.js';
 import { toMove } from '../../base/serialization/pack-values.js';
 import { encodeWith, type Serializer } from '../../base/serialization/serializer.js';
 import type { Packed } from '../../base/serialization/value-format.js';
@@ -20,7 +21,7 @@ export interface SchedulerEnv extends Pick<ThreadEnv, 'now' | 'later' | 'leave' 
   /** Sends a frame, or tasks that are packed one after the other. */
   post(message: SchedulerUpFrame | Packed, transfer?: TransferList): void;
   /** Whether tasks are checked for values that cloning would silently change. */
-  readonly checkClones: boolean;
+  readonly checkClones: CloneCheck;
   readonly serializer?: Serializer | undefined;
 }
 

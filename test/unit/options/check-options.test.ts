@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
+import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
 import {
   checkOutcomesOptions,
   checkPoolOptions,
@@ -76,7 +77,7 @@ const POOL_DEFAULTS = {
   spread: undefined,
   setupData: undefined,
   serializer: undefined,
-  checkClones: true,
+  checkClones: expect.any(CloneWarning),
 };
 
 const SOLVE_DEFAULTS = {

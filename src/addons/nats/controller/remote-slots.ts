@@ -1,5 +1,6 @@
 import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
 import { lossError } from '../../../base/serialization/clone-error.js';
+import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
 import { findCloneLoss } from '../../../base/serialization/find-clone-loss.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type { DownFrame, TasksFrame } from '../../../base/wire/worker-frames.js';
@@ -41,7 +42,7 @@ export class RemoteSlots {
   private readonly now: () => number;
   /** The size of a window, or 1. */
   private readonly tasksPerSlot: number;
-  private readonly checkClones: boolean;
+  private readonly checkClones: CloneCheck;
   /** Number of unanswered tasks of each slot. */
   private readonly inHand = new Map<WorkerId, number>();
   /** Slots whose task is to have the host for itself, and has not begun. */
@@ -233,7 +234,12 @@ export class RemoteSlots {
     const ledger = state.workers.get(slot);
     const host = this.placement.choose(slot);
     if (!ledger || !host) return;
-    if (this.checkClones) for (const value of frame.values) if (findCloneLoss(value)) throw lossError(value);
+    if (this.checkClones) {
+      for (const value of frame.values) {
+        if (this.checkClones !== true) this.checkClones.check('task', value);
+        else if (findCloneLoss(value)) throw lossError(value);
+      }
+    }
     const from = frame.first - ledger.firstOpenLease;
     const tasks = ledger.openLeases.slice(from, from + frame.values.length) as Task[];
     const entries = this.journal?.leasing(tasks);

@@ -4,6 +4,7 @@ import type { LinkFault } from '../../../base/contract/link-fault.js';
 import type { SolverModule } from '../../../base/contract/solver.js';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
+import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
 import { detach, snapshot } from '../../../base/serialization/pack-values.js';
 import { isPacked, type Packed } from '../../../base/serialization/value-format.js';
 import { ValueWriter } from '../../../base/serialization/value-writer.js';
@@ -40,7 +41,7 @@ export interface InlineLinkConfig {
   readonly reportsMemory?: boolean | undefined;
   readonly recycleOn?: WorkerInit['recycleOn'];
   readonly sample?: WorkerInit['sample'];
-  readonly checkClones?: boolean | undefined;
+  readonly checkClones?: CloneCheck | undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { captureContext } from '#platform';
 import type { MakeTasks } from '../../../base/contract/thread-scheduler.js';
+import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
 import { detach, snapshot } from '../../../base/serialization/pack-values.js';
 import type { Serializer } from '../../../base/serialization/serializer.js';
 import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/wire/scheduler-frames.js';
@@ -15,7 +16,7 @@ export interface InlineSchedulerConfig {
   readonly serializer?: Serializer | undefined;
   readonly data: unknown;
   readonly stopTimeout: number;
-  readonly checkClones?: boolean | undefined;
+  readonly checkClones?: CloneCheck | undefined;
   readonly clock: SchedulerLike;
 }
 

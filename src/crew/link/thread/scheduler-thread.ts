@@ -1,7 +1,12 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import type { SourceStartOptions } from '../../../base/contract/source.js';
+import { type CloneLossFrame, warningOf } from '../../../base/serialization/clone-warning.js';
 import { pack } from '../../../base/serialization/pack-values.js';
-import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/wire/scheduler-frames.js';
+import {
+  readSchedulerFrame,
+  type SchedulerDownFrame,
+  type SchedulerUpFrame,
+} from '../../../base/wire/scheduler-frames.js';
 import type { WorkerSource } from '../../../platform/platform-types.js';
 import { warnOfStuckScheduler } from '../../../platform/stuck-scheduler.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
@@ -19,7 +24,8 @@ export interface SchedulerThreadConfig extends SourceStartOptions {
  * always released.
  */
 export function schedulerThread(config: SchedulerThreadConfig, events: SchedulerThreadEvents): SchedulerThread {
-  const { source, data, startTimeout, stopTimeout, clock, checkClones = false } = config;
+  const { source, data, startTimeout, stopTimeout, clock, checkClones } = config;
+  const warning = warningOf(checkClones);
   let stopTimer: Subscription | undefined;
   const handle = new ThreadHandle<SchedulerDownFrame, unknown>(
     {
@@ -28,11 +34,12 @@ export function schedulerThread(config: SchedulerThreadConfig, events: Scheduler
       startTimeout,
       clock,
       call: 'exposeScheduler',
-      connect: (control, port) => control.schedule(port, pack(data), checkClones),
+      connect: (control, port) => control.schedule(port, pack(data), warning ? 'warn' : checkClones === true),
     },
     {
       frame(message) {
-        const frame = readSchedulerFrame(message);
+        const frame = readSchedulerFrame(message) as SchedulerUpFrame | CloneLossFrame;
+        if (frame.type === 'clone-loss') return warning?.report(frame.loss);
         if (frame.type === 'ready' && !handle.ready()) return;
         if (frame.type === 'ended' || frame.type === 'released') {
           stopTimer?.unsubscribe();

@@ -1,6 +1,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { clockOrigin, compileRecord, warnOfLowerLimit } from '#platform';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
+import { type CloneLossFrame, type CloneWarning, warningOf } from '../../../base/serialization/clone-warning.js';
 import { pack } from '../../../base/serialization/pack-values.js';
 import { ReaderCache } from '../../../base/serialization/reader-cache.js';
 import { isPacked } from '../../../base/serialization/value-format.js';
@@ -65,6 +66,7 @@ class ThreadLink implements Link {
   /** Stands for the memory and the block of a process. */
   private readonly leaseFile: LinkLeaseFile | undefined;
   private readonly events: LinkEvents;
+  private readonly cloneWarning: CloneWarning | undefined;
   /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
   private lastRunning: readonly RunningLease[] | undefined;
 
@@ -72,6 +74,7 @@ class ThreadLink implements Link {
     const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
     this.id = id;
     this.events = events;
+    this.cloneWarning = warningOf(config.checkClones);
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
     this.writer = writer;
@@ -82,6 +85,8 @@ class ThreadLink implements Link {
     this.revocable = this.shared && new RevocableTasks(this.shared);
     const welcome: WorkerInit = {
       ...instructions,
+      checkClones: config.checkClones === true,
+      reportsCloneLoss: this.cloneWarning?.hasWarned === false,
       workerId: id,
       block: this.block,
       shared,
@@ -153,7 +158,8 @@ class ThreadLink implements Link {
 
   private receive(message: unknown, hasMore?: boolean): void {
     if (isPacked(message)) return this.report(this.answers.receive(message, hasMore));
-    const frame = message as UpFrame;
+    const frame = message as UpFrame | CloneLossFrame;
+    if (frame.type === 'clone-loss') return this.cloneWarning?.report(frame.loss);
     if (frame.type === 'returned' && this.revocable) return this.events.frame(this.revocable.returned(frame.leases));
     if (frame.type === 'failed') {
       const hook = this.handle.isStarting ? 'setup' : 'onBroadcast';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { all, errorOf, withSharedPool } from '../support.mjs';
+import { all, errorOf, withPool, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 
@@ -32,7 +32,7 @@ export const promises = {
     }),
 
   'a value that would arrive empty is refused, with its path': () =>
-    withSharedPool(async (pool) => {
+    withPool({ checkClones: true }, async (pool) => {
       const error = await errorOf(pool.run(echo({ headers: new Headers() })));
       assert.equal(error.cause.name, 'DataCloneError');
       assert.match(error.message, /task\.value\.headers/);
