@@ -8,11 +8,12 @@
 const CORE = {
   worker: { uses: [], knows: [] },
   crew: { uses: ['worker'], knows: [] },
-  results: { uses: [], knows: [] },
-  scheduler: { uses: ['crew'], knows: ['results'] },
+  pipeline: { uses: [], knows: [] },
+  results: { uses: [], knows: ['pipeline'] },
+  scheduler: { uses: ['crew', 'pipeline'], knows: ['results'] },
   dispatch: { uses: [], knows: ['crew', 'results'] },
   quorum: { uses: [], knows: [] },
-  pool: { uses: ['scheduler', 'dispatch', 'crew', 'quorum', 'results', 'worker'], knows: [] },
+  pool: { uses: ['scheduler', 'dispatch', 'crew', 'quorum', 'results', 'worker', 'pipeline'], knows: [] },
 };
 /** The add-ons, each with the other add-ons that it may import. */
 const ADDONS = {

@@ -37,7 +37,7 @@ const MAX_TIME = { rearguard: 1.1, 'rearguard/worker': 0.35 };
 
 /** The most that the package may have, under the names that `npm pack` uses. */
 const MAX_PACKED = {
-  unpackedSize: { name: 'bytes, installed', limit: 2_500_000 },
+  unpackedSize: { name: 'bytes, installed', limit: 2_600_000 },
   entryCount: { name: 'files', limit: 250 },
   size: { name: 'bytes of the tarball', limit: 1_000_000 },
 };

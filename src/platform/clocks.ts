@@ -1,5 +1,6 @@
 import { asyncScheduler, type SchedulerLike, Subscription } from 'rxjs';
 import { afterPendingEvents, now } from '#platform';
+import { unrefAction } from '../base/interop/rxjs-internals.js';
 import { FairClock } from './fair-clock.js';
 
 /** A clock with fractions of milliseconds, and the timers of RxJS, so that tests can use virtual time. */
@@ -14,8 +15,7 @@ export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true
   // A timer that is due fires for nothing: the virtual time of RxJS can break if it is unsubscribed.
   const own = new Subscription(() => asyncScheduler.now() === dueAt || timer.unsubscribe());
   const timer = asyncScheduler.schedule(() => own.closed || work(), ms);
-  // RxJS keeps the timer of Node as `id`. That of a browser, or of virtual time, is a number.
-  if (!keepsProcessAlive) (timer as { id?: { unref?(): void } }).id?.unref?.();
+  if (!keepsProcessAlive) unrefAction(timer);
   return own;
 }
 

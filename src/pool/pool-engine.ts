@@ -130,7 +130,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
         },
         cancelWaiting: (early) => {
           // If the shutdown had begun before, the feeds were not drained with this reason.
-          this.feeds.drain(early);
+          this.feeds.drain({ ...early, cancelsWaiting: true });
           dispatcher.apply({ type: 'given-up', reason: early.cause });
         },
         cancelAll: (reason) => {
@@ -178,6 +178,10 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   get queued(): number {
     return this.stages.dispatcher.state.totals.queued;
+  }
+
+  get unconsumed(): number {
+    return this.feeds.unconsumed;
   }
 
   get size(): number {
@@ -299,6 +303,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   terminate(reason: unknown, failed: boolean, done: (ending: Ending) => void, atOnce = false): void {
+    if (!failed) this.feeds.markAborted(reason);
     this.shutdown.terminate(reason, failed, done, atOnce);
   }
 

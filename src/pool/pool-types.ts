@@ -7,9 +7,10 @@ import type { Quorum } from '../base/contract/quorum.js';
 import type { OpenSource } from '../base/contract/source.js';
 import type { Inherited, KeyAndPriority, Task, WorkerId } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
-import type { Outlet } from '../base/interop/pause.js';
+import type { PoolClosedError } from '../base/errors/error-classes.js';
 import type { Crew } from '../crew/crew.js';
 import type { FeedConfig } from '../dispatch/plan/model/feed.js';
+import type { Outlet } from '../pipeline/outlet.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import type { Call } from '../results/promise-sink.js';
 import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
@@ -67,6 +68,10 @@ export interface FeedRequest {
   readonly keepsFailures?: boolean | undefined;
   /** The option `onDropped`. May throw. */
   readonly dropped?: ((tasks: readonly unknown[]) => void) | undefined;
+  /** The option `onInterrupted`. May throw. */
+  readonly onInterrupted?: ((reason: PoolClosedError) => void) | undefined;
+  /** A graceful shutdown completes the stream instead of erroring it, so that downstream operators flush. */
+  readonly completesEarly?: boolean | undefined;
   readonly signal: AbortSignal | undefined;
   /** The pool exists only for this feed: it shuts down once the scheduler has finished. */
   readonly isMission: boolean;
@@ -146,6 +151,8 @@ export interface PoolCore {
   call(task: unknown, call: Call): void;
   /** Number of tasks that wait for a worker. */
   readonly queued: number;
+  /** Number of results that wait for their consumer. */
+  readonly unconsumed: number;
   /** Number of workers that have not stopped. */
   readonly size: number;
   /** Resolves when no stream is open, no call is unsettled and no worker holds a task. */

@@ -1,14 +1,7 @@
+import type { EarlyEnd } from '../base/contract/pipeline.js';
 import { PoolClosedError, type StreamCounts } from '../base/errors/error-classes.js';
 
-/** A request to end streams, whether or not their schedulers have ended. */
-export interface EarlyEnd {
-  /** What happened, as the beginning of an error message: `the pool was closed`. */
-  readonly why: string;
-  /** The error with which tasks are cancelled that were given up. It is also the `cause` of the streams' own error. */
-  readonly cause?: PoolClosedError;
-  /** Set if the consumer asked for it: a stream is then complete wherever its scheduler stands. */
-  readonly isWanted?: true;
-}
+export type { EarlyEnd };
 
 export const CLOSED: EarlyEnd = { why: 'the pool was closed' };
 

@@ -1,10 +1,13 @@
 import { ArrayQueue } from '../base/collections/array-queue.js';
 import { dropHeld } from '../base/interop/held.js';
+import { rxjsClock } from '../platform/clocks.js';
 import type { PullingConsumer, SinkEvents, ValueOutput } from './result-sink.js';
 
 /** While more results wait, taken results are reported in groups: the capacity divided by this, up to `MAX_GROUP`. */
 const GROUPS = 16;
 const MAX_GROUP = 64;
+/** A slow consumer is reported at each result, so that the scheduler sees steady demand. */
+const MAX_GROUP_MS = 50;
 
 /**
  * Creates a buffer in which results wait until the consumer takes them. They count against `resultCapacity` until then,
@@ -21,12 +24,15 @@ export function pullBuffer(
   const buffer = new ArrayQueue<unknown>();
   const groupSize = Math.min(MAX_GROUP, Math.ceil(capacity / GROUPS));
   let unreported = 0;
+  let reportedAt = rxjsClock.now();
   // Results that the consumer takes during `arrived` are reported by the return value of `emit`.
   let arriving = false;
   let taken = 0;
   const report = (): void => {
     // Report at once if the buffer is empty: the consumer may wait for a result that needs this room.
-    if (++unreported < groupSize && buffer.size > 0) return;
+    const now = rxjsClock.now();
+    if (++unreported < groupSize && buffer.size > 0 && now - reportedAt < MAX_GROUP_MS) return;
+    reportedAt = now;
     const count = unreported;
     unreported = 0;
     events.consumed(count);

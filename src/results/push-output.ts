@@ -30,6 +30,7 @@ export class PushOutput implements ValueOutput {
     };
     const { outlet } = consumer;
     if (!outlet) return;
+    outlet.waiting = this.waiting;
     outlet.onResume = () => this.flush(inContext);
     outlet.onFail = () => {
       // Later stages drop their values when the error arrives. The next run must still have these.

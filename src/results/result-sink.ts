@@ -1,7 +1,6 @@
 import type { FailedAttempt } from '../base/contract/outcome.js';
-import type { Pausable } from '../base/contract/pause.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
-import type { Outlet } from '../base/interop/pause.js';
+import type { Outlet } from '../pipeline/outlet.js';
 
 /** Receives the outcomes of one feed. */
 export interface ResultSink {
@@ -76,8 +75,6 @@ export interface Consumer<V> {
 
 /** A consumer that takes results when it is ready for them, such as an iteration. */
 export interface PullingConsumer {
-  /** The outlet of the stage that the loop belongs to, once that is known. */
-  readonly outlet?: Pausable | undefined;
   /** Receives the buffer from which results are taken. Called once, while the buffer is empty. */
   attach(buffer: ResultBuffer): void;
   /** One more result is in the buffer. */
@@ -93,6 +90,8 @@ export interface ResultBuffer {
   readonly holds?: boolean;
   /** Takes the result that has waited longest. The buffer must not be empty. */
   take(): unknown;
+  /** Called each time the consumer asks for a result. */
+  demand?(): void;
   /** Drops all results, because the consumer has left. */
   clear(): void;
 }

@@ -1,5 +1,6 @@
 import { Observable, type Subscriber } from 'rxjs';
 import type { SourceSink } from '../base/contract/source.js';
+import { setInlet } from '../pipeline/subscriber-chain.js';
 import { OverflowBuffer, type Pusher } from './overflow-buffer.js';
 import { reportReleaseError } from './release-error.js';
 
@@ -25,15 +26,15 @@ export function openPushed<T>(
   // The wrapper sets `subscriber` before the first value, because the source may be stopped during the subscription.
   const pushed$ = new Observable<T>((own) => {
     subscriber = own;
-    gate.inlet.connect(own, () => {
-      const made$ = make(gate);
-      if (!own.closed) own.add(made$.subscribe(own));
-    });
+    setInlet(own, gate.inlet);
+    const made$ = make(gate);
+    if (!own.closed) gate.upstream.subscribe(made$, own);
   });
   pushed$.subscribe({
     next: (value) => gate.push(value),
     error: (error) => gate.fail(error),
     complete: () => gate.end(),
   });
+  gate.subscribed();
   return gate;
 }

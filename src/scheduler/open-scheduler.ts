@@ -80,9 +80,7 @@ function fromFunction<T>(
 function withoutDrops(patience: Partial<SourceStartOptions> = {}): Partial<SourceStartOptions> {
   const { stage: own } = patience;
   const stage = own && {
-    get outlet() {
-      return own.outlet;
-    },
+    outlet: own.outlet,
     takesBatches: true,
     cancel: (reason: unknown) => own.cancel(reason),
     releaseFailed: (error: unknown) => own.releaseFailed?.(error) ?? false,

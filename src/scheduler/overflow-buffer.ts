@@ -1,26 +1,22 @@
-import type { Subscription } from 'rxjs';
-import { warn } from '#platform';
+import { warnOnce } from '#platform';
 import { ArrayQueue } from '../base/collections/array-queue.js';
 import type { Overflow, SourceSink, Stage } from '../base/contract/source.js';
 import { OverflowError } from '../base/errors/error-classes.js';
 import { dropHeld } from '../base/interop/held.js';
-import { emittingOutlet, Inlet } from '../base/interop/pause.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
-import { rxjsClock } from '../platform/clocks.js';
+import { bufferedBytes, MIB } from '../pipeline/backpressure.js';
+import { emittingProducer } from '../pipeline/call-stack.js';
+import { Inlet, type InputBuffer } from '../pipeline/inlet.js';
+import type { Upstream } from '../pipeline/upstream.js';
 
-const MIB = 2 ** 20;
-const DEFAULT_BYTES = 256 * MIB;
-/** What a value takes beside its content. */
-const VALUE_BYTES = 32;
-/** The source is paused when so many values or bytes have no credit, and resumed below half of both. */
-const HIGH_MARK = 16;
-const HIGH_MARK_BYTES = MIB;
-const STALL_MS = 10_000;
-const STALLED =
-  'a pipe has paused its source through a Subject, and the loop or stream at its end has taken nothing for 10 s. ' +
-  'If its results are fed back into that Subject, it waits for itself: write the cycle without a stream, or use child tasks';
+/** The default limit of a strategy that is given without one. Without a strategy, this size causes a warning. */
+const LARGE_BYTES = 256 * MIB;
+/** A backlog that has grown by so many values since the subscription causes a warning. */
+const LARGE_GROWTH = 10_000;
 
 type Ending = { readonly kind: 'end' } | { readonly kind: 'fail'; readonly error: unknown };
+
+export const isDropping = (overflow: Overflow | undefined): boolean => overflow?.strategy?.startsWith('drop') === true;
 
 /** The push source whose values are buffered. */
 export interface Pusher {
@@ -39,14 +35,20 @@ export interface Pusher {
  *
  * An end or an error of the source is passed on after all values that came before it.
  */
-export class OverflowBuffer<T> {
+export class OverflowBuffer<T> implements InputBuffer {
   dropped = 0;
+  received = 0;
+  readonly isDropping: boolean;
   readonly inlet: Inlet;
   private readonly sink: SourceSink<T>;
   private readonly pusher: Pusher;
   private readonly limit: number;
   private readonly maxBytes: number;
-  private readonly highMark: number;
+  private shouldWarn: boolean;
+  /** Values that were emitted during the subscription, as by `from(array)`, usually exist anyway. */
+  private warnAtSize = Infinity;
+  /** Values that may wait beyond the limit, because the first request will take them. */
+  private reserved: number;
   private readonly waiting = new ArrayQueue<T>();
   private credits = 0;
   /** Estimated size of the values that have no credit. */
@@ -58,22 +60,26 @@ export class OverflowBuffer<T> {
   /** The end is that of a drain, not that of the source. */
   private isCut = false;
   private closed = false;
-  /** No credit has come since `stallTimer` was set. */
-  private isStalled = false;
-  private stallTimer: Subscription | undefined;
 
   constructor(sink: SourceSink<T>, pusher: Pusher) {
     this.sink = sink;
     this.pusher = pusher;
-    this.inlet = new Inlet(pusher.stage);
-    const { strategy, limit = Infinity, bytes = DEFAULT_BYTES } = pusher.overflow ?? {};
-    this.limit = strategy === 'buffer' ? Infinity : limit;
-    this.maxBytes = strategy === 'buffer' ? Infinity : bytes;
-    this.highMark = Math.min(HIGH_MARK, this.limit);
+    const { strategy, limit, bytes } = pusher.overflow ?? {};
+    const defaultBytes = strategy && limit === undefined ? LARGE_BYTES : Infinity;
+    this.limit = strategy === 'buffer' ? Infinity : (limit ?? Infinity);
+    this.maxBytes = strategy === 'buffer' ? Infinity : (bytes ?? defaultBytes);
+    this.shouldWarn = (strategy ?? limit ?? bytes) === undefined;
+    this.isDropping = isDropping(pusher.overflow);
+    this.reserved = this.isDropping ? (pusher.stage?.slots ?? 0) : 0;
+    this.inlet = new Inlet(this, pusher.stage);
+  }
+
+  get upstream(): Upstream {
+    return this.inlet.upstream;
   }
 
   get isPushed(): boolean {
-    return !this.inlet.isConnected;
+    return this.isDropping || !this.upstream.hasStages;
   }
 
   get isClosed(): boolean {
@@ -85,13 +91,28 @@ export class OverflowBuffer<T> {
     return this.credits - this.waiting.size;
   }
 
+  load(count: number, bytes: number): number {
+    const maxCount = Math.max(1, Math.min(count, this.limit));
+    return Math.max(-this.missing / maxCount, this.bytes / Math.min(bytes, this.maxBytes / 2));
+  }
+
+  /** Called when the subscription to the source has returned. */
+  subscribed(): void {
+    this.warnAtSize = this.waiting.size + LARGE_GROWTH;
+  }
+
+  /** Removes the values that wait, and returns them. */
+  takeAll(): T[] {
+    return this.waiting.takeUpTo(Infinity);
+  }
+
   request(count: number): void {
     if (this.closed) return;
-    this.isStalled = false;
+    this.reserved = 0;
     this.forgetBytes(count);
     this.credits += count;
     this.flush();
-    if (-this.missing < this.highMark / 2 && !this.isLarge(2)) this.inlet.release();
+    this.inlet.requested();
   }
 
   revokeCredits(): number {
@@ -105,9 +126,10 @@ export class OverflowBuffer<T> {
     // While an array is being delivered, values wait although there are credits for them. They count against no limit.
     if (this.missing <= 0 && !this.makeRoom(value)) return;
     this.sink.handovers?.handed(value);
+    this.received++;
     this.waiting.push(this.inlet.hold(value) as T);
-    if (this.inlet.isFull || -this.missing >= this.highMark || this.isLarge(1)) this.fill();
     if (this.credits > 0 && !this.isCollecting) this.flushWithBatch(value);
+    this.inlet.arrived(value);
   }
 
   end(): void {
@@ -115,6 +137,7 @@ export class OverflowBuffer<T> {
   }
 
   fail(error: unknown): void {
+    if (this.upstream.isCancellation(error)) this.pusher.stage?.abort?.(error);
     this.endWith({ kind: 'fail', error });
   }
 
@@ -127,17 +150,16 @@ export class OverflowBuffer<T> {
   }
 
   isSpent(): boolean {
-    return this.ending !== undefined && !this.isCut && this.waiting.size === 0;
+    return this.ending !== undefined && !this.isCut && !this.upstream.hasUnreadInput && this.waiting.size === 0;
   }
 
   close(): void {
     if (this.isCollecting) this.flush();
-    if (this.closed) return;
     this.closed = true;
     this.pusher.stop();
-    this.drop(this.waiting.takeUpTo(Infinity));
+    this.drop(this.takeAll());
     this.inlet.settle(false);
-    this.release();
+    this.inlet.release();
   }
 
   private endWith(ending: Ending): void {
@@ -145,40 +167,14 @@ export class OverflowBuffer<T> {
     // Before the end is passed on: a journal must be free by then.
     this.inlet.settle(this.ending.kind === 'end');
     this.flush();
-    this.release();
-  }
-
-  private fill(): void {
-    this.inlet.fill();
-    if (!this.stallTimer && this.inlet.hasPausedShared) this.watchForStall();
-  }
-
-  private release(): void {
-    this.stallTimer?.unsubscribe();
     this.inlet.release();
-  }
-
-  /** Results that are fed back through a stream form a cycle that no stage can see. It must not stand still without a word. */
-  private watchForStall(): void {
-    this.isStalled = true;
-    this.stallTimer = rxjsClock.schedule(() => {
-      const { inlet, isStalled } = this;
-      if (isStalled && inlet.hasPausedShared && inlet.waitsForLoop) return warn(STALLED);
-      this.stallTimer = undefined;
-      if (inlet.isFull && !isStalled) this.watchForStall();
-    }, STALL_MS);
-  }
-
-  /** Whether the values without credit have reached this fraction (1 / `parts`) of the high mark for bytes. */
-  private isLarge(parts: number): boolean {
-    return this.bytes * parts >= Math.min(HIGH_MARK_BYTES, this.maxBytes / 2);
   }
 
   /** Applies the overflow policy to a value that has no credit. Returns whether it may wait. */
   private makeRoom(value: T): boolean {
     const { strategy = 'error' } = this.pusher.overflow ?? {};
     // One value may always wait, however large it is.
-    while (-this.missing >= this.limit || this.bytes >= this.maxBytes) {
+    while (-this.missing >= this.limit + this.reserved || this.bytes >= this.maxBytes) {
       if (strategy === 'error') {
         this.overflow(value);
         return false;
@@ -192,8 +188,19 @@ export class OverflowBuffer<T> {
       this.drop([this.waiting.take()]);
       if (this.closed) return false;
     }
-    this.bytes += (this.pusher.stage?.sizeOf ?? estimateBytes)(value) + VALUE_BYTES;
+    this.bytes += bufferedBytes(value, this.pusher.stage?.sizeOf);
+    if (this.shouldWarn && (this.bytes >= LARGE_BYTES || -this.missing >= this.warnAtSize)) this.warnOfBacklog();
     return true;
+  }
+
+  private warnOfBacklog(): void {
+    this.shouldWarn = false;
+    warnOnce(
+      'REARGUARD_BACKLOG',
+      () =>
+        `${(-this.missing).toLocaleString('en-US')} values (an estimated ${Math.ceil(this.bytes / MIB)} MiB) are ` +
+        `buffered because their source cannot be paused. Set the overflow option, or ${this.pusher.advice}.`,
+    );
   }
 
   private drop(values: readonly T[]): void {
@@ -218,7 +225,7 @@ export class OverflowBuffer<T> {
       `the source does not wait, and is ahead by ${ahead}: raise it, choose another overflow.strategy, or ${advice}`,
     );
     // To work through so many values first could take hours.
-    const left = isCount ? [] : this.waiting.takeUpTo(Infinity);
+    const left = isCount ? [] : this.takeAll();
     this.ending = { kind: 'fail', error };
     this.pusher.stop();
     this.drop(left.concat([value]));
@@ -228,7 +235,7 @@ export class OverflowBuffer<T> {
 
   /** Delivers small values together with the others of their batch: each delivery costs a plan and a message. */
   private flushWithBatch(value: T): void {
-    const outlet = this.pusher.stage?.takesBatches && !this.delivering && emittingOutlet();
+    const outlet = this.pusher.stage?.takesBatches && !this.delivering && emittingProducer();
     if (!outlet || estimateBytes(value) > SMALL_TASK_BYTES) return this.flush();
     this.isCollecting = true;
     outlet.afterBatch(() => {

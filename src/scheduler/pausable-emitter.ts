@@ -1,10 +1,12 @@
-import type { Observer } from 'rxjs';
+import type { Observer, Subscription } from 'rxjs';
 import { warn } from '#platform';
 import { ArrayQueue } from '../base/collections/array-queue.js';
+import type { StopRequest, Supplier } from '../base/contract/pipeline.js';
 import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../base/contract/source.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
+import { isAbortError } from '../base/interop/abort-listeners.js';
 import { dropHeld, emitHeld } from '../base/interop/held.js';
-import type { Outlet } from '../base/interop/pause.js';
+import type { Outlet } from '../pipeline/outlet.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { eventLoop, eventLoopOf } from '../platform/event-loop.js';
 import { TimeSlice } from '../platform/time-slice.js';
@@ -13,14 +15,17 @@ import { OverflowBuffer } from './overflow-buffer.js';
 
 /** Number of values that a source is asked for at once if each request costs a query or a message. */
 const PAGE = 256;
+/** A source that is draining is asked for everything, so that a slow consumer does not use up its timeout. */
+const ALL = 2 ** 30;
 
 /** The emitter has time slices of its own, so an iterator need not read the clock for each value. */
 const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yieldToLoop(resume) };
 
 /** Emits the values of a source while an outlet is not paused. It takes a value only when it can emit it. */
-export class PausableEmitter<T> implements SourceSink<T>, Stage {
+export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
   readonly outlet: Outlet;
   readonly holds = true;
+  readonly slots = 1;
   private readonly observer: Observer<T>;
   private readonly inContext: InContext;
   private readonly onDropped: ((value: T) => void) | undefined;
@@ -32,6 +37,8 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
   private credits = 0;
   private ending: { readonly error: unknown } | 'complete' | undefined;
   private phase: 'waiting' | 'started' | 'closed' = 'waiting';
+  /** Set by `stopHead`. The timer runs while the source hands over the values that it has already fetched. */
+  private stopping: { timer?: Subscription; hasUnreadInput: boolean } | undefined;
   private isRunning = false;
   private cancelYield: (() => void) | undefined;
 
@@ -42,8 +49,16 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
     this.observer = observer;
   }
 
-  get awaitsTurn(): boolean {
-    return this.phase === 'waiting';
+  get isLossy(): boolean {
+    return this.source?.upstream?.isLossy ?? false;
+  }
+
+  get sharedSources(): Supplier['sharedSources'] {
+    return this.source?.upstream?.sharedSources ?? [];
+  }
+
+  get hasUnreadInput(): boolean {
+    return (this.source?.upstream ?? this.stopping)?.hasUnreadInput ?? false;
   }
 
   get stopSignal(): AbortSignal {
@@ -55,7 +70,41 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
     this.observer.error(reason);
   }
 
+  abort(reason: unknown): void {
+    this.outlet.cancellation ??= { reason };
+    this.cancel(reason);
+  }
+
+  stopHead(request: StopRequest): void {
+    const { source } = this;
+    if (source?.upstream) return source.upstream.stopHead(request);
+    if (this.stopping || this.ending || this.phase === 'closed') return;
+    const stopping: PausableEmitter<T>['stopping'] = { hasUnreadInput: true };
+    this.stopping = stopping;
+    this.inContext(() => {
+      const hasMore = source?.drain?.();
+      if (hasMore && !this.ending) {
+        stopping.timer = rxjsClock.schedule(() => this.end(), request.timeout);
+        this.request(ALL);
+      } else if (!hasMore && source?.isSpent?.()) stopping.hasUnreadInput = false;
+      this.stopper?.abort();
+    });
+    this.run();
+  }
+
+  /** Emits what it holds, even in a pause, because an error is about to end the stream. Returns whether that was all. */
+  flush(): boolean {
+    const { source, outlet, observer } = this;
+    const held = this.values.takeUpTo(Infinity).concat(source instanceof OverflowBuffer ? source.takeAll() : []);
+    outlet.batch(() => {
+      for (const value of held) emitHeld(value, outlet, observer);
+    });
+    return this.ending === 'complete' || (source instanceof OverflowBuffer && source.isSpent());
+  }
+
   drop(values: readonly unknown[]): void {
+    if (this.stopping && !this.onDropped && values.length > 0)
+      warn(`a shutdown has discarded ${values.length} values of pullFrom. To receive them, set its onDropped option.`);
     try {
       for (const value of values.map(dropHeld)) this.onDropped?.(value as T);
     } catch (error) {
@@ -82,6 +131,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
     this.phase = 'closed';
     this.drop(this.values.takeUpTo(Infinity));
     this.cancelYield?.();
+    this.stopping?.timer?.unsubscribe();
     this.source?.close();
     if (!this.ending) this.stopper?.abort();
   }
@@ -116,12 +166,13 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
   }
 
   end(): void {
-    this.ending = 'complete';
+    this.ending ??= 'complete';
     this.run();
   }
 
   fail(error: unknown): void {
-    this.ending = { error };
+    // A source obeys its stop signal by throwing an AbortError.
+    this.ending = this.stopping && isAbortError(error) ? 'complete' : { error };
     this.run();
   }
 
@@ -134,6 +185,10 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
         outlet.emitted();
         // An endless source must not keep timers and workers from being heard.
         if (!(source instanceof OverflowBuffer) && this.slice.count()) this.requestLater(page);
+      } else if (this.stopping) {
+        // As with `break` in a loop, the source is closed only when the consumer is ready for another value.
+        if (!this.stopping.timer) this.ending ??= 'complete';
+        return;
       } else if (!source || this.ending || this.cancelYield || this.credits >= page) return;
       // A page may arrive value by value, and may be short.
       else if (page > 1) this.requestLater(page);
@@ -159,7 +214,8 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage {
     this.cancelYield ??= this.loop.yieldToLoop(() => {
       this.cancelYield = undefined;
       this.slice.begin();
-      if (page > 1 && this.values.size === 0 && this.credits < page) this.request(page - this.credits);
+      if (page > 1 && !this.stopping && this.values.size === 0 && this.credits < page)
+        this.request(page - this.credits);
       this.run();
     });
   }

@@ -29,6 +29,10 @@ class BoundSource implements Source {
     return this.source.isPushed;
   }
 
+  get upstream(): Source['upstream'] {
+    return this.source.upstream;
+  }
+
   get isPaged(): boolean | undefined {
     return this.source.isPaged;
   }

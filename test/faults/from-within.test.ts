@@ -3,6 +3,7 @@ import { Subscription } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { anyWorker, type Deed, echoes, expectEnd, open, report } from '../support/mission.js';
+import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 
 expectNothingLeftBehind();
 
@@ -122,7 +123,7 @@ it('takes close() from within an endless scheduler, and asks that for no more', 
   }
   const error = await new Promise((resolve) => {
     pool
-      .solve(scheduler)
+      .solve(scheduler, FAIL_IF_INTERRUPTED)
       .subscribe({ next: (value) => results.push(value), error: resolve, complete: () => resolve('complete') });
   });
   await pool.close();

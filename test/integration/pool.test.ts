@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, anyWorker, type Deed, expectConservation, latest } from '../support/mission.js';
+import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 
 expectNothingLeftBehind();
 
@@ -80,7 +81,7 @@ it('close() finishes what was accepted, delivers what was pulled of an endless s
     pool
       .solve(function* () {
         for (;;) yield { do: 'echo', value: pulled++ };
-      })
+      }, FAIL_IF_INTERRUPTED)
       .subscribe({ next: (value) => results.push(value), error: resolve, complete: () => resolve('complete') });
   });
   const call = pool.run({ do: 'later', value: 'accepted' });

@@ -132,7 +132,8 @@ describe('where nobody handles the errors of a pool that was told to end', () =>
       expect({ code, stdout }).toEqual({ code: 130, stdout: 'working\n' });
       expect(stderr).toContain('draining');
       expect(stderr).toContain('4 cancelled');
-      expect(stderr).toMatch(/^PoolClosedError: SIGINT ended the pool before /m);
+      const prefix = kind === 'iterate' || kind === 'run' ? 'PoolClosedError' : 'RearguardWarning';
+      expect(stderr).toContain(`${prefix}: SIGINT ended the pool before `);
       expect(stderr).not.toContain('    at ');
     },
   );

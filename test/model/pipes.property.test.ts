@@ -16,7 +16,7 @@ import {
 import { after, inFakeTime } from '../support/model/fake-time.js';
 import { runs, scaled } from '../support/property-runs.js';
 
-/** A stage pauses what feeds it when so many values wait that it has not asked for. */
+/** At the latest, a stage pauses what feeds it when so many values wait that it has not asked for. */
 const HIGH_MARK = 16;
 
 /** Takes the values one at a time, in 10 ms each. */
@@ -46,12 +46,16 @@ interface Part {
   readonly outputs: number;
 }
 
+/** Such operators leave only the soft limit of 1,024 values, which these short pipes never reach. */
+const hidesSource = (name: string, operators: Pipe['head']): boolean =>
+  name === 'share' || (name === 'observeOn' && operators.some((each) => ['defer', 'endWith'].includes(each.name)));
+
 function partsOf({ head, stages, shared, end }: Pipe): Part[] {
   const ofOperators = (operators: Pipe['head']): Part[] =>
     operators.map(({ name, k }) => ({
       plain: name === 'observeOn' ? identity : OPERATORS[name](k),
       // The first value passes, even if `startWith` has filled the next stage.
-      inputs: name === 'startWith' ? 1 : 0,
+      inputs: name === 'startWith' ? 1 : hidesSource(name, operators) ? Infinity : 0,
       outputs: 0,
     }));
   const ofStage = (stage: Stage): Part[] => {
@@ -158,7 +162,7 @@ test('a pipe of ordered stages gives the values of the same pipe without pools, 
       if (expected.mayPull(0) < pipe.count) limited++;
     }),
     // To shrink a pipe takes minutes.
-    { ...runs(70), examples: [[EMPTY_TASK_OVERTAKES]], endOnFailure: true },
+    { ...runs(120), examples: [[EMPTY_TASK_OVERTAKES]], endOnFailure: true },
   );
   // A bound above the number of values proves nothing.
   expect(limited).toBeGreaterThan(scaled(30));

@@ -43,3 +43,10 @@ export function collect<V>(values$: Observable<V>): { values: V[]; ending: unkno
   values$.subscribe({ next: (value) => run.values.push(value), error: end, complete: () => end('complete') });
   return run;
 }
+
+/** Options that turn an interruption by a graceful shutdown into the error of the stream. */
+export const FAIL_IF_INTERRUPTED = {
+  onInterrupted(reason: unknown): never {
+    throw reason;
+  },
+};

@@ -8,7 +8,6 @@ const counts$ = workerPool({
   scheduler: readings$,
   worker,
   size: 1,
-  queueCapacity: 1,
   overflow: { strategy: 'drop-oldest', limit: 5 },
 });
 

@@ -6,17 +6,15 @@ const counts$ = workerPool({
     for (;;) yield 'there is always one more';
   },
   worker,
+  onInterrupted({ message, pulled, done, givenUp }) {
+    console.log(message);
+    console.log(`nothing is missing: ${pulled === done + givenUp.length}`);
+  },
 });
 
 drainOnSignals(counts$, { within: 10_000 });
 
 let results = 0;
-counts$.subscribe({
-  next: () => {
-    if (++results === 1) console.log('working');
-  },
-  error: ({ message, pulled, done, givenUp }) => {
-    console.log(message);
-    console.log(`nothing is missing: ${pulled === done + givenUp.length}`);
-  },
+counts$.subscribe(() => {
+  if (++results === 1) console.log('working');
 });

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { Client, Pool } from 'pg';
 import Cursor from 'pg-cursor';
-import { drainOnSignals, PoolClosedError, type WorkerOf, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { save } from './save.js';
 
@@ -47,6 +47,8 @@ const counts$ = workerPool({
   resultCapacity: 100,
   processConcurrency: 50,
   payload: (row) => JSON.parse(row.json),
+  // Unfinished tasks stay with the broker, so a shutdown needs no warning.
+  onInterrupted: () => undefined,
   async onOutcome(outcome) {
     if (outcome.status === 'cancelled') return void (await giveBack(outcome.task));
     if (outcome.status === 'done') await save(outcome.value);
@@ -55,7 +57,5 @@ const counts$ = workerPool({
 });
 
 drainOnSignals(counts$);
-await lastValueFrom(counts$, { defaultValue: undefined }).catch((error) => {
-  if (!(error instanceof PoolClosedError)) throw error;
-});
+await lastValueFrom(counts$, { defaultValue: undefined });
 await Promise.all([reader.end(), database.end()]);

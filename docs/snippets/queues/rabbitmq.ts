@@ -1,5 +1,5 @@
 import { type ConsumeMessage, connect } from 'amqplib';
-import { drainOnSignals, PoolClosedError, type WorkerOf, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, Observable } from 'rxjs';
 import { save } from './save.js';
 
@@ -28,6 +28,8 @@ const counts$ = workerPool({
   signal: lost.signal,
   processConcurrency: 50,
   payload: (message) => JSON.parse(message.content.toString()),
+  // Unfinished tasks stay with the broker, so a shutdown needs no warning.
+  onInterrupted: () => undefined,
   async onOutcome(outcome) {
     if (outcome.status === 'done') {
       await save(outcome.value);
@@ -40,9 +42,7 @@ const counts$ = workerPool({
 });
 
 drainOnSignals(counts$);
-await lastValueFrom(counts$, { defaultValue: undefined }).catch((error) => {
-  if (!(error instanceof PoolClosedError)) throw error;
-});
+await lastValueFrom(counts$, { defaultValue: undefined });
 // The channel first, or the last acknowledgements may be lost.
 await channel.close();
 await connection.close();

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
-import { drainOnSignals, PoolClosedError, type WorkerOf, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { save } from './save.js';
 
@@ -59,6 +59,8 @@ const counts$ = workerPool({
   resultCapacity: 100,
   processConcurrency: 50,
   payload: ([, [, json]]) => JSON.parse(json),
+  // Unfinished tasks stay with the broker, so a shutdown needs no warning.
+  onInterrupted: () => undefined,
   async onOutcome(outcome) {
     const [id, fields] = outcome.task;
     if (outcome.status === 'cancelled') return void (await giveBack(outcome.task));
@@ -69,7 +71,5 @@ const counts$ = workerPool({
 });
 
 drainOnSignals(counts$);
-await lastValueFrom(counts$, { defaultValue: undefined }).catch((error) => {
-  if (!(error instanceof PoolClosedError)) throw error;
-});
+await lastValueFrom(counts$, { defaultValue: undefined });
 await Promise.all([reader.quit(), redis.quit()]);

@@ -1,5 +1,5 @@
 import { appendFile, readdir } from 'node:fs/promises';
-import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { drainOnSignals, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
@@ -7,6 +7,7 @@ const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.work
 pullFrom(await readdir('.')) // or a generator, a stream
   .pipe(
     solveWith(worker, {
+      onStart: drainOnSignals, // on SIGTERM, save the finished results
       deadLetters: { next: ({ task, error }) => console.error(`${task}: ${error.message}`) },
     }),
     map(({ file, sha256 }) => `${sha256} ${file}\n`),

@@ -201,7 +201,7 @@ function checkStream({ scheduler, options }: KeptStream): void {
   if (typeof scheduler !== 'function' || scheduler.length === 0) {
     throw new OptionError('id', id, `a journal must know which task is which: ${advice}`);
   }
-  if (!overflow.strategy.startsWith('drop')) return;
+  if (!overflow.strategy?.startsWith('drop')) return;
   throw new OptionError(
     'id',
     id,

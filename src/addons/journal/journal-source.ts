@@ -110,6 +110,10 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     return this.run.id ? inner?.watch && ((report) => inner.watch?.(report)) : super.watch;
   }
 
+  get upstream(): Source['upstream'] {
+    return this.run.id && this.inner?.upstream;
+  }
+
   isSpent(): boolean {
     return this.isReady && this.children.length === 0 && (this.inner?.isSpent?.() ?? false);
   }

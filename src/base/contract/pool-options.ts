@@ -1,4 +1,5 @@
 import type { NextObserver } from 'rxjs';
+import type { PoolClosedError } from '../errors/error-classes.js';
 import type { QueuePolicy } from '../queue-policy.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { WindowOptions } from './batch-solver.js';
@@ -555,14 +556,14 @@ export interface SolveOptions<T, R, P = R, U = T> {
    */
   transferTask?(task: T): TransferList;
   /**
-   * What to do when an Observable that cannot be paused is too far ahead. Default: an `OverflowError` at 256 MiB.
+   * What to do when an Observable emits faster than the pool takes tasks. Default: it is paused or buffered.
    *
    * ```marbles
    * overflow: 'drop-oldest', limit 1
    *
    * scheduler  abcdefg(h|)
-   * worker 1   a====b=======e====h====----
-   * pool$      -----A-------B----E----(H|)
+   * worker 1   a====e=======h====----
+   * pool$      -----A-------E----(H|)
    * ```
    */
   readonly overflow?: Overflow | undefined;
@@ -593,6 +594,15 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * warning once that has ended. Default: a drain that leaves such tasks warns.
    */
   onDropped?(task: T): void;
+  /**
+   * Called if a graceful shutdown has cut the stream short: after its last result, and before it ends. `reason` has the
+   * task counts, and lists the cancelled tasks in `givenUp`. Default: a warning, unless you called `drain()` and no task
+   * was cancelled.
+   *
+   * An Observable then completes, so that operators such as `bufferCount` flush. If partial results are useless, throw
+   * `reason`: what this function throws errors the stream. `map`, `iterate`, `transform` and `natsPool` always error.
+   */
+  onInterrupted?(reason: PoolClosedError): void;
   /**
    * The label of the hosts that may run the tasks, such as `gpu`. In a pool over many machines, the tasks and their child tasks run only on hosts that have it
    * among their `labels`. While there is none, they wait, and hold up no other tasks. A pool on one machine ignores it.

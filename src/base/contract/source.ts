@@ -1,7 +1,7 @@
 import type { CloneCheck } from '../serialization/clone-warning.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { FailedAttempt } from './outcome.js';
-import type { Pausable } from './pause.js';
+import type { Producer, UpstreamHandle } from './pipeline.js';
 import type { MemberState } from './quorum.js';
 
 /** Tasks whose outcome is known from an earlier run: either any number with one result each, or one task. */
@@ -59,6 +59,8 @@ export interface Source {
   close(): void;
   /** The values are pushed, and exist whether they are requested or not: no stage was found that could be paused. */
   readonly isPushed?: boolean | undefined;
+  /** Present if the scheduler is an Observable. */
+  readonly upstream?: UpstreamHandle | undefined;
   /** Each request costs a query, so the source should be asked seldom, and for many tasks. */
   readonly isPaged?: boolean | undefined;
   /** Number of values that were taken from the scheduler and are never delivered. */
@@ -87,10 +89,10 @@ export interface EventLoop {
 
 /** The stage of a pipe that a source feeds. */
 export interface Stage {
-  /** Its own outlet, or that of the stage which iterates over its results. Undefined if there is none so far. */
-  readonly outlet: Pausable | undefined;
-  /** It takes nothing until an earlier call of an ordered `mapAsync` has ended. */
-  readonly awaitsTurn?: boolean;
+  /** Undefined if its results are not emitted by an Observable. */
+  readonly outlet?: Producer | undefined;
+  /** Number of values that it can start at once. So many are not dropped while it has yet to make its first request. */
+  readonly slots?: number;
   /** It takes values that are `Held`, and releases their tickets. */
   readonly holds?: boolean;
   /** Values that an earlier stage emits together should be delivered together. */
@@ -105,6 +107,8 @@ export interface Stage {
   readonly isAborted?: boolean;
   /** Ends the stage at once with an error. */
   cancel(reason: unknown): void;
+  /** Like `cancel`, because an upstream stage was terminated or aborted. Downstream stages are cancelled too. */
+  abort?(reason: unknown): void;
   /** Aborted when the stage stops reading before the end of its source. */
   readonly stopSignal?: AbortSignal;
   /** Receives values that were taken from the scheduler and are never delivered. */
@@ -135,29 +139,31 @@ export interface SourceStartOptions {
 export type OpenSource<T> = (sink: SourceSink<T>, patience?: Partial<SourceStartOptions>, from?: number) => Source;
 
 /**
- * What to do with a source that cannot be paused, such as a Subject or `from(array)`, once it is too far ahead. The
- * Observables of this package are paused before that.
+ * Limits the values that wait for a stage when its source is an Observable. Without this option, a source that cannot
+ * be paused, such as a Subject or `from(array)`, is buffered without a limit, and a large backlog causes one warning.
  */
 export interface Overflow {
   /**
-   * What happens to a task that arrives at the limit:
-   * - `error`: end the stream with an `OverflowError`.
-   * - `drop-newest`: drop the new task.
-   * - `drop-oldest`: drop the task that has waited longest.
-   * - `buffer`: keep all tasks, without a limit.
+   * What happens to a value that arrives at the limit:
+   * - `error`: end the stream with an `OverflowError`. Upstream stages are paused before that.
+   * - `drop-newest`: drop the new value.
+   * - `drop-oldest`: drop the value that has waited longest. With `limit: 1`, the latest value wins.
+   * - `buffer`: keep all values, without a limit or a warning.
    *
-   * Dropped tasks are counted in `status$`. Default `error`.
+   * A dropping strategy never pauses upstream. A pool then takes only as many tasks, and holds only as many results, as
+   * its workers can run at once, so `queueCapacity` does not add to the limit. Dropped tasks go to `onDropped` and are
+   * counted in `status$`. Default `error` if `limit` or `bytes` is set.
    */
   readonly strategy?: 'error' | 'drop-newest' | 'drop-oldest' | 'buffer' | undefined;
   /**
-   * Maximum size of the tasks that wait to be requested: a whole number of bytes from 1, or `Infinity`. Sizes are
-   * estimated as for `queueBytes`, and each task counts 32 bytes more. The error comes at once, and cancels the tasks
-   * that were accepted. Default 256 MiB: over six million numbers.
+   * Maximum size of the waiting values in bytes: a positive integer, or `Infinity`. Sizes are estimated as for
+   * `queueBytes`, plus 32 bytes per value; data that values share is counted for each of them. The error is immediate,
+   * and cancels the accepted tasks. Default: no limit, or 256 MiB for a `strategy` that is given without a `limit`.
    */
   readonly bytes?: number | undefined;
   /**
-   * Maximum number of tasks that wait to be requested, a whole number from 0. The error comes after the results of the
-   * tasks that were accepted. Default: no limit.
+   * Maximum number of waiting values, a non-negative integer. The error follows the results of the accepted tasks.
+   * Default: no limit.
    */
   readonly limit?: number | undefined;
 }

@@ -230,11 +230,11 @@ const NO_TASKS: StreamCounts = { pulled: 0, enqueued: 0, done: 0, failed: 0, can
  * signal     ---------!-------
  * worker 1   a======b=====----
  * givenUp    -------------c---
- * pool$      -------A-----(B#)
+ * pool$      -------A-----(B|)
  * ```
  *
- * A new call or stream on such a pool is refused with this error, and all counts are 0. An open stream ends with it if
- * its results are incomplete: its scheduler had not finished, or some of its tasks were cancelled. The counts then show
+ * A new call or stream on such a pool is refused with this error, and all counts are 0. An open stream passes it to
+ * `onInterrupted` if its results are incomplete: its scheduler had not finished, or some of its tasks were cancelled. The counts then show
  * how far the stream came. The results of all tasks counted as `done` were delivered before.
  *
  * @example

@@ -1,4 +1,4 @@
-import type { Pausable, Ticket } from '../contract/pause.js';
+import type { Producer, Ticket } from '../contract/pipeline.js';
 
 /** So many values may lie between two that arrive at a stage. More are not in a buffer but filtered out, and count as taken. */
 export const MOST_CARRIED = 100_000;
@@ -21,7 +21,7 @@ export class Claim implements Ticket {
     if (--this.holders === 0) this.settle(this.isDone);
   }
 
-  passOn(outlet: Pausable, emit: () => void): void {
+  passOn(outlet: Producer, emit: () => void): void {
     const outer = outlet.hold;
     this.holders++;
     outlet.hold = (earlier) => this.join(outer ? outer(earlier) : earlier);
@@ -57,6 +57,6 @@ export class Claim implements Ticket {
  * Gives the next stages the ticket of the value that is about to be emitted. An operator such as `bufferCount` may keep
  * the value. Its ticket then goes with the next value that arrives.
  */
-export function announce(outlet: Pausable): void {
+export function announce(outlet: Producer): void {
   for (const inlet of outlet.inlets) if (inlet.holds) inlet.carried = outlet.hold?.(inlet.carried);
 }

@@ -1,4 +1,4 @@
-import type { Pausable, Ticket } from '../contract/pause.js';
+import type { Producer, Ticket } from '../contract/pipeline.js';
 
 /** A value that waits in a stage, with the ticket that tells a journal when the stage is done with it. */
 export class Held {
@@ -19,7 +19,7 @@ export function dropHeld(given: unknown): unknown {
 }
 
 /** Emits a value that may have a ticket. Only later stages hold it afterwards. */
-export function emitHeld(given: unknown, outlet: Pausable, observer: { next(value: unknown): void }): void {
+export function emitHeld(given: unknown, outlet: Producer, observer: { next(value: unknown): void }): void {
   if (!(given instanceof Held)) return observer.next(given);
   given.ticket.passOn(outlet, () => observer.next(given.value));
   given.ticket.release(true);

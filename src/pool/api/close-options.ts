@@ -5,8 +5,8 @@ export interface CloseOptions {
   /**
    * What happens to tasks that were accepted but have not started:
    * - `finish`: they are solved as well.
-   * - `cancel`: they are cancelled. Their calls reject with `PoolClosedError`, and their streams error with one that lists
-   *   them in `givenUp`.
+   * - `cancel`: they are cancelled. Their calls reject with `PoolClosedError`, and their streams report them to
+   *   `onInterrupted`.
    *
    * Default `finish`.
    */

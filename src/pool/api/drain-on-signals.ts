@@ -1,6 +1,8 @@
-import { distinctUntilChanged, first, map } from 'rxjs';
+import { combineLatest, distinctUntilChanged, first, map } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
+import { asGiven } from '../../base/interop/pollution.js';
+import type { Downstream } from '../../pipeline/downstream.js';
 import { fairClock } from '../../platform/clocks.js';
 import type { Drainable, DrainOn } from '../../platform/node/signals/drain-on-signal.js';
 import { checkAll, milliseconds, need, or, type Rules } from '../../platform/option-rules.js';
@@ -12,7 +14,10 @@ import type { WorkerPool } from './worker-pool-observable.js';
 
 /** Options of `drainOnSignals`. An option that is `undefined` has its default. */
 export interface DrainOnSignalsOptions {
-  /** Milliseconds that the pool may take to drain, above 0. After that it is terminated. Default 10,000. */
+  /**
+   * Milliseconds that the pool may take to drain, above 0. After that it is terminated. Default 10,000: that period
+   * restarts as long as a downstream stage keeps taking finished results. A value that you set is a hard limit.
+   */
   readonly within?: number | undefined;
   /**
    * The signals to listen to, such as `SIGHUP`. `SIGBREAK` is sent only on Windows. Default `['SIGTERM', 'SIGINT']`.
@@ -40,7 +45,7 @@ type Waiting = 'cancel' | 'finish';
  * signal     ---------!-------
  * worker 1   a======b=====----
  * givenUp    -------------c---
- * pool$      -------A-----(B#)
+ * pool$      -------A-----(B|)
  * ```
  *
  * On the first signal, the pool takes no more tasks and cancels those that wait, unless `waiting` is `finish`. Running
@@ -53,8 +58,11 @@ type Waiting = 'cancel' | 'finish';
  * executes it. Because the signal may arrive after the error, failures of such streams are reported 10 ms late, or 1 s
  * if the error names `SIGINT`, `SIGTERM`, `SIGHUP` or their exit codes.
  *
- * **Errors** After a drain, a stream with incomplete results errors with `PoolClosedError`, which has the counts of its
- * tasks and lists the cancelled ones in `givenUp`. `run` rejects with the same error for a cancelled task, and
+ * **Pipelines** The head of each pipeline that uses the pool is stopped, and completion flows downstream, so that
+ * `bufferCount` flushes and every finished result is saved. `within` includes the downstream stages. A stream that was
+ * cut short reports its task counts and the cancelled tasks to `onInterrupted`.
+ *
+ * **Errors** `run` rejects with `PoolClosedError` for a cancelled task, as do `map`, `iterate` and `transform`.
  * `outcomes` emits such a task as cancelled. If the pool was terminated, streams and calls end with an `AbortError`
  * that names the signal. If these errors are not handled, they do not crash the process: their messages are written to
  * stderr when it ends.
@@ -64,7 +72,9 @@ type Waiting = 'cancel' | 'finish';
  *
  * **Lifetime** Signals are handled only while there is something to drain, and have their usual effect at all other
  * times. A `Pool` handles them until it has stopped. A `WorkerPool` handles them during each run, from before the first
- * task is pulled until all workers have stopped. A run that starts after a signal is not drained by it.
+ * task is pulled until all workers have stopped. Both keep handling them while a downstream stage, `concatMap` or
+ * `mergeMap` works on their last results, unless a Subject such as that of `share` lies in between.
+ * A run that starts after a signal is not drained by it.
  *
  * With `whenLeft: 'keep'`, a `natsPool` leaves the rest of its run to the next controller. In browsers, which have no
  * signals, this function does nothing. A `TeardownError` is reported only by your own call to `close()`, which has the
@@ -88,11 +98,13 @@ export function drainOnSignals<T, R, S = unknown>(
     throw new OptionError(
       'pool',
       pool,
-      'pool must be what openPool or workerPool returned: call this once for each pool',
+      'pool must be what openPool or workerPool returned: call this once for each pool. For solveWith(worker), call it in the onStart option',
     );
   }
   const checked = checkAll(options, rules(processSignals));
-  return drainOn(drainableOf(pool as Pool<T, R> | WorkerPool<R>, checked.waiting), checked, processSignals, fairClock);
+  const drainable = drainableOf(pool as Pool<T, R> | WorkerPool<R>, checked.waiting);
+  const isHardLimit = asGiven(options).within !== undefined;
+  return drainOn(isHardLimit ? { ...drainable, unsaved: undefined } : drainable, checked, processSignals, fairClock);
 }
 
 const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: Waiting }> => ({
@@ -115,8 +127,13 @@ const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: 
 
 /** Adapts a pool to what the signal handler needs. Errors that end its streams and calls do not count as unhandled. */
 function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): Drainable {
-  const { isOn$, observe, close, giveUp, terminate } =
+  const { isRunning$, downstream, unconsumed, observe, close, giveUp, terminate } =
     'shared' in pool ? missionControls(pool.shared) : poolControls(pool);
+  // Without a handler, a signal would end the process while the last results are being saved.
+  const isOn$ = combineLatest([isRunning$, downstream.isBusy$]).pipe(
+    map((states) => states.includes(true)),
+    distinctUntilChanged(),
+  );
   const expectUnhandledUntilStopped = (error: object): void => {
     const release = expectUncaught(error);
     isOn$.pipe(first((isOn) => !isOn)).subscribe({ complete: release });
@@ -124,6 +141,7 @@ function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): 
   return {
     isOn$,
     observe,
+    unsaved: () => unconsumed() + downstream.queued,
     drain(signal) {
       const { why, cause } = withCause({ why: `${signal} ended the pool` });
       expectUnhandledUntilStopped(cause);
@@ -133,11 +151,15 @@ function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): 
     terminate(reason, atOnce) {
       expectUnhandledUntilStopped(reason);
       terminate(reason, atOnce);
+      downstream.cancel(reason);
     },
   };
 }
 
-interface Controls extends Required<Pick<Drainable, 'isOn$' | 'observe'>> {
+interface Controls extends Required<Pick<Drainable, 'observe'>> {
+  readonly isRunning$: Drainable['isOn$'];
+  readonly downstream: Downstream;
+  unconsumed(): number;
   close(early: EarlyEnd): void;
   giveUp(early: EarlyEnd): void;
   terminate(reason: unknown, atOnce: boolean): void;
@@ -146,7 +168,9 @@ interface Controls extends Required<Pick<Drainable, 'isOn$' | 'observe'>> {
 const noop = (): void => undefined;
 
 const missionControls = (shared: SharedMissionRun): Controls => ({
-  isOn$: shared.isOn$,
+  isRunning$: shared.isOn$,
+  downstream: shared.downstream,
+  unconsumed: () => shared.state.unconsumed,
   observe: (observer) => shared.state.observe(observer),
   close: (early) => shared.drain(early),
   giveUp: (early) => shared.giveUp(early),
@@ -154,11 +178,10 @@ const missionControls = (shared: SharedMissionRun): Controls => ({
 });
 
 // `close` and `terminate` ignore the outcome here: the user's own call to `close()` gets it as well.
-const poolControls = <T, R>({ core, status$ }: Pool<T, R>): Controls => ({
-  isOn$: status$.pipe(
-    map(({ phase }) => phase !== 'stopped' && phase !== 'failed'),
-    distinctUntilChanged(),
-  ),
+const poolControls = <T, R>({ core, status$, streams }: Pool<T, R>): Controls => ({
+  isRunning$: status$.pipe(map(({ phase }) => phase !== 'stopped' && phase !== 'failed')),
+  downstream: streams.downstream,
+  unconsumed: () => core.unconsumed,
   observe: (observer) => core.observe(observer),
   close: (early) => core.close(noop, early),
   giveUp(early) {

@@ -3,7 +3,8 @@ import { captureContext } from '#platform';
 import type { OpenSource, Source } from '../../base/contract/source.js';
 import { dropHeld, Held } from '../../base/interop/held.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
-import { Outlet } from '../../base/interop/pause.js';
+import { emitAs } from '../../pipeline/call-stack.js';
+import { Outlet } from '../../pipeline/outlet.js';
 import { callable, checkAll, flag, or, whole } from '../../platform/option-rules.js';
 import { fromAsyncIterable } from '../../scheduler/adapters/from-async-iterable.js';
 import { fromObservable } from '../../scheduler/adapters/from-observable.js';
@@ -22,7 +23,7 @@ export interface MapAsyncOptions {
 
 /** What a call of `mapAsync` gets beside its value. */
 export interface MapAsyncContext {
-  /** Aborted if the subscriber leaves or the pipe fails before the call has finished. */
+  /** Aborted if the pipeline is cancelled, or another call fails, before this call has finished. */
   readonly signal: AbortSignal;
   /** Number of the value, from 0. */
   readonly index: number;
@@ -41,15 +42,17 @@ export interface MapAsyncContext {
  * mapAsync  ---------(AB)--C-(D|)
  * ```
  *
- * **Backpressure** While `concurrency` calls are under way and 16 values or 1 MiB wait, it pauses the stages before it.
- * Later stages can pause it in turn. A source that cannot be paused may be 256 MiB ahead; then the pipe fails with an
- * `OverflowError`. For another policy, write `pullFrom(source$, { overflow })`.
+ * **Backpressure** While `concurrency` calls are running, it pauses the upstream stage. Nothing is read ahead, so
+ * `pullFrom(source).pipe(mapAsync(fn))` behaves like a `for await` loop. Downstream stages can pause it in turn. A source
+ * that cannot be paused is buffered; to set a limit, write `pullFrom(source$, { overflow })`.
  *
  * **Journal** A result of a pool with a `journal` counts as taken when its call is done, and so are the later stages.
  *
- * **Errors** As in `mergeMap`, the first error of the source or of a call ends the pipe at once.
+ * **Errors** Unlike `mergeMap`, it finishes the values that it has accepted before it forwards an upstream error. If a
+ * call fails, the other calls are aborted, and the error follows the results that were ready to be emitted.
  *
- * **Cancellation** Unsubscribing drops the waiting values and aborts the signals of the calls under way.
+ * **Cancellation** Unsubscribing drops the waiting values and aborts the signals of the running calls. So does
+ * `terminate()` or the `signal` of an upstream pool.
  *
  * @typeParam T - value.
  * @typeParam R - result.
@@ -85,9 +88,23 @@ function run<T, R>(
   const calls = new Map<PausableEmitter<R>, () => void>();
   let source: Source | undefined;
   let index = 0;
-  let isAtEnd = false;
+  /** Set once upstream has ended. Forwards its completion or error. */
+  let forwardEnd: (() => void) | undefined;
   let isAdvancing = false;
-  const error = (thrown: unknown): void => inContext(() => subscriber.error(thrown));
+  const error = (thrown: unknown): void =>
+    inContext(() => {
+      source?.close();
+      for (const call of outlet.cancellation ? [] : calls.keys()) if (!call.flush() && ordered) break;
+      subscriber.error(thrown);
+    });
+  const abort = (reason: unknown): void => {
+    outlet.cancellation ??= { reason };
+    error(reason);
+  };
+  const endWith = (forward: () => void): void => {
+    forwardEnd = forward;
+    advance();
+  };
 
   /** Lets the calls emit whose turn it is, and completes after the last. */
   const advance = (): void => {
@@ -98,7 +115,7 @@ function run<T, R>(
       if (calls.has(call)) break;
     }
     isAdvancing = false;
-    if (isAtEnd && calls.size === 0) inContext(() => subscriber.complete());
+    if (forwardEnd && calls.size === 0) inContext(forwardEnd);
   };
   const begin = (given: unknown): void => {
     const { value, ticket } = given instanceof Held ? given : { value: given, ticket: undefined };
@@ -142,37 +159,38 @@ function run<T, R>(
 
   subscriber.add(() => {
     source?.close();
-    for (const [call, abort] of calls) {
+    for (const [call, abortCall] of calls) {
       calls.delete(call);
       call.close();
-      abort();
+      abortCall();
     }
   });
-  subscriber.add(outlet.connect(subscriber));
+  outlet.connect(subscriber);
   outlet.onResume = () => {
     const waiting = [...calls];
     // The first may fill the next stage again, so they take turns.
     if (!ordered && waiting[0] && calls.delete(waiting[0][0])) calls.set(...waiting[0]);
     for (const [call] of waiting) call.run();
   };
-  fromObservable(source$.pipe(tap({ error })), undefined)(
+  fromObservable(source$, undefined)(
     {
       opening(opened) {
         source = opened as Source;
+        outlet.supplier = source.upstream;
         if (subscriber.closed) source.close();
         else source.request(concurrency);
       },
       next: (values) =>
-        inContext(() => {
-          for (const value of values) (subscriber.closed ? dropHeld : begin)(value);
-        }),
-      end() {
-        isAtEnd = true;
-        advance();
-      },
-      fail: error,
+        // What a call emits into a Subject, or subscribes to, has nothing to do with the upstream stage.
+        emitAs(undefined, () =>
+          inContext(() => {
+            for (const value of values) (subscriber.closed ? dropHeld : begin)(value);
+          }),
+        ),
+      end: () => endWith(() => subscriber.complete()),
+      fail: (thrown) => endWith(() => subscriber.error(thrown)),
     },
-    { stage: { outlet, holds: true, cancel: error } },
+    { stage: { outlet, holds: true, cancel: error, abort } },
   );
 }
 

@@ -92,7 +92,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   /** @internal */
   readonly core: PoolCore;
   private byName: object | undefined;
-  private readonly streams: Streams;
+  /** @internal */
+  readonly streams: Streams;
   private readonly check: (options: TaskOptions | undefined) => CallOptions;
 
   /** @internal */
@@ -276,8 +277,9 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @param options - options of this stream.
    * @returns a cold Observable of results, in the order in which the tasks finish unless `ordered` is set. It completes
    * when the scheduler has finished, and every task is settled and its results are delivered. It errors with the error
-   * of the first failed task (unless `deadLetters` is given), the reason of the signal, `SpawnError` or
-   * `PoolClosedError`. If the scheduler fails, it errors with `SourceError` or `OverflowError`, after the results of
+   * of the first failed task (unless `deadLetters` is given), the reason of the signal, `SpawnError`, or
+   * `PoolClosedError` if the pool is closed already. A later `close()` completes it early: see `onInterrupted`.
+   * If the scheduler fails, it errors with `SourceError` or `OverflowError`, after the results of
    * all tasks that were pulled before.
    * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
    * @example
@@ -330,6 +332,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @param options - options of this stream.
    * @returns a cold iterator that can be used once. The first `next()` starts the stream. The iterator ends when the
    * Observable of `solve` would complete, and rejects with the same errors, after all results that came before.
+   * If `close()` cuts it short, it rejects with `PoolClosedError`.
    * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
    * @example
    * {@includeCode ../../../docs/snippets/guides/for-await.ts}
@@ -355,7 +358,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    *
    * @param scheduler - where the tasks come from: an iterable, or any other scheduler that ends.
    * @param options - options of this stream. `priority`, `perKey.fair`, `journal` and `ordered: false` are refused.
-   * @returns a promise of the results. It rejects with the errors of `solve`, including `OptionError`.
+   * @returns a promise of the results. It rejects with the errors of `solve`, including `OptionError`, and with
+   * `PoolClosedError` if `close()` cuts it short.
    * @example
    * {@includeCode ../../../docs/snippets/guides/map.ts}
    */
@@ -391,7 +395,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    *
    * @param options - options of this stream.
    * @returns the two streams. The first write or read starts the work. The readable side closes when the writable side
-   * was closed and every result was read. It errors like the Observable of `solve`, and the writable side errors with
+   * was closed and every result was read. It errors like the iterator of `iterate`, and the writable side errors with
    * it. Writes to a closed pool reject with `PoolClosedError`.
    * @throws OptionError: an option is unknown or invalid.
    * @example
@@ -488,9 +492,9 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   /**
    * Takes no new tasks, finishes those that were accepted, then stops all workers after their `teardown`.
    *
-   * Open streams ask for no more tasks. Those that they have asked for or accepted are finished; see `onDropped` for the
-   * ones that have not entered the queue after `stopTimeout`. Then a stream whose
-   * scheduler has not finished errors with `PoolClosedError`, because its results are incomplete. A paused pool is
+   * Each open stream stops the head of its pipeline, finishes the values in flight, and completes. `onInterrupted`
+   * tells whether it was cut short; `map`, `iterate` and `transform` then fail with `PoolClosedError`. See `onDropped`
+   * for tasks that have not entered the queue after `stopTimeout`. A paused pool is
    * resumed. There is no time limit for running solvers and for consumers; call `terminate` to end the wait. If nothing
    * moves for longer than `stopTimeout`, one process warning names what it waits for.
    *

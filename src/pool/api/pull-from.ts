@@ -2,7 +2,7 @@ import { asapScheduler } from 'rxjs';
 import { captureContext } from '#platform';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { Overflow } from '../../base/contract/source.js';
-import { Outlet } from '../../base/interop/pause.js';
+import { Outlet } from '../../pipeline/outlet.js';
 import { callable, checkAll, or } from '../../platform/option-rules.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
 import { overflowRule } from '../options/solve-option-rules.js';
@@ -11,7 +11,7 @@ import { PausableObservable } from '../streams/pausable-observable.js';
 
 /** Options of `pullFrom`. */
 export interface PullFromOptions<T = unknown> {
-  /** What to do with an Observable that cannot be paused, once it is too far ahead. Default: an error at 256 MiB. */
+  /** What to do with an Observable that cannot be paused, once it is too far ahead. Default: it is buffered. */
   readonly overflow?: Overflow | undefined;
   /**
    * Receives each value that was taken from the source and is never emitted, such as that of a read which is under way at
@@ -28,17 +28,20 @@ export interface PullFromOptions<T = unknown> {
  * ```marbles
  * A full stage pauses the source, across a filter
  *
- * pullFrom   (abcxd)-----(eyf)-----(g|)
- * filter     (abcd)------(ef)------(g|)
- * worker 1   a========b==c======d==e=====f==g==----
- * solveWith  ---------A--B------C--D-----E--F--(G|)
+ * pullFrom   (ab)--c--(xd)--e--(yf)--g--|
+ * filter     (ab)--c--d-----e--f-----g--|
+ * worker 1   a=====b==c=====d==e=====f==g==----
+ * solveWith  ------A--B-----C--D-----E--F--(G|)
  * ```
  *
  * **Backpressure** It pauses while a later stage is full; see `PausableObservable`. Iterables and streams are read one
- * value at a time. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is paused in turn, if it can be.
+ * value at a time, without read-ahead. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is paused in turn, if it can be.
  *
  * **Timing** The first value comes in a microtask, so that all subscribers of a `share` get it. After 4 ms of emitting it
  * lets the event loop turn. Both work in the virtual time of RxJS.
+ *
+ * **Graceful shutdown** When a pool downstream is drained or closed, it stops reading, emits what the source has already
+ * fetched, and completes.
  *
  * **Cancellation** Unsubscribing closes the source: its `return()` or teardown runs once.
  *
@@ -62,7 +65,8 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
     const outlet = new Outlet();
     const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, onDropped as PullFromOptions<T>['onDropped']);
     subscriber.add(() => emitter.close());
-    subscriber.add(outlet.connect(subscriber));
+    outlet.supplier = emitter;
+    outlet.connect(subscriber);
     outlet.onResume = () => emitter.run();
     emitter.open(open);
     asapScheduler.schedule(() => emitter.start());

@@ -1,16 +1,30 @@
-import type { Observable, OperatorFunction } from 'rxjs';
+import type { Observable, OperatorFunction, Subscriber } from 'rxjs';
+import { warnOnce } from '#platform';
 import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
 import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { asGiven } from '../../base/interop/pollution.js';
+import { sinkOf } from '../../pipeline/subscriber-chain.js';
+import { callable, or } from '../../platform/option-rules.js';
 import { checkSolveOptions } from '../options/check-options.js';
+import { PausableObservable } from '../streams/pausable-observable.js';
 import { Pool } from './pool.js';
-import { uncheckedWorkerPool } from './worker-pool.js';
+import { workerPoolFactory } from './worker-pool.js';
+import type { WorkerPool } from './worker-pool-observable.js';
+
+/** The option that `solveWith` takes only with a worker. */
+export interface StartOptions {
+  /**
+   * Receives the pool of each subscription, just before it starts. Pass it to `drainOnSignals` or `showProgress`, or use
+   * its `status$`, `quorum$`, `drain()` and `terminate()`. What this function throws errors the stream. Default: none.
+   */
+  onStart?(pool: WorkerPool<unknown>): void;
+}
 
 /** The options of a crew, unless the names `K` show an open pool, whose crew has started. */
 type CrewOptions<T, A, K> = { readonly spread?: A | undefined } & ('quorum$' extends K
   ? { readonly spread?: undefined }
-  : PoolOptions<T> & Named<PoolOptions>);
+  : PoolOptions<T> & StartOptions & Named<PoolOptions & StartOptions>);
 
 /**
  * Returns an operator that solves the tasks of an Observable: `source$.pipe(solveWith(pool))`.
@@ -25,14 +39,18 @@ type CrewOptions<T, A, K> = { readonly spread?: A | undefined } & ('quorum$' ext
  * ```
  *
  * With an open pool, the tasks share its crew. With a worker, each subscription starts a crew of its own, which stops
- * before the result completes or errors. Only then does it take `PoolOptions`, such as `size`.
+ * before the result completes or errors. Only then does it take `PoolOptions`, such as `size`, and `onStart`.
+ * Inside `mergeMap` or `switchMap` that would start workers for every value, and causes a warning: use an open pool.
  *
  * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
  * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
  *
  * **Backpressure** When its queue is full, it pauses the stages before it, across ordinary operators: `pullFrom`,
- * `mapAsync` and other pools. Later stages can pause it in turn. The `overflow` policy applies to a source that cannot be
- * paused, such as `from(array)`: by default it may be 256 MiB ahead.
+ * `mapAsync` and other pools. Later stages can pause it in turn. A source that cannot be paused, such as
+ * `from(array)`, is buffered unless `overflow` sets a limit.
+ *
+ * **Graceful shutdown** Closing or draining the pool stops the head of the pipeline. Every stage finishes its values and
+ * completes. `onInterrupted` tells whether the input was cut short.
  *
  * **Cancellation** Unsubscribing unsubscribes from the source and aborts its tasks. An open pool stays open.
  *
@@ -46,7 +64,8 @@ type CrewOptions<T, A, K> = { readonly spread?: A | undefined } & ('quorum$' ext
  * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
  * @param solver - an open pool, or what solves the tasks; see `WorkerInput`.
  * @param options - the `SolveOptions` of the stream. With a worker, also the `PoolOptions` of its crew.
- * @returns an operator. The Observable that it returns behaves like that of `Pool.solve`, or like that of `workerPool`.
+ * @returns an operator. The Observable that it returns is cold: each subscriber subscribes to the source and gets its
+ * own results. It completes and errors like that of `Pool.solve`, or like that of `workerPool`.
  * @throws OptionError: an option is unknown or invalid. Thrown when `solveWith` is called with an open pool, and when the
  * operator is applied, by `pipe`, with a worker.
  * @example
@@ -74,7 +93,41 @@ export function solveWith<
     checkSolveOptions(given);
     return (source$: Observable<unknown>) => (solver as Pool<unknown, unknown>).solve(source$, given);
   }
-  // A spread alone would lose the options that are inherited, such as the methods of a class.
-  return (scheduler) =>
-    uncheckedWorkerPool(Object.setPrototypeOf({ ...given, scheduler, worker: solver }, asGiven(given)));
+  return (scheduler) => {
+    const createPool = workerPoolFactory<P>(
+      // A spread alone would lose the options that are inherited, such as the methods of a class.
+      Object.setPrototypeOf({ ...given, scheduler, worker: solver }, asGiven(given)),
+      { onStart: or(callable()) },
+    );
+    return new PausableObservable<P>((subscriber) => {
+      warnOfPoolPerValue(solver, subscriber);
+      const pool$ = createPool();
+      asGiven(given as StartOptions).onStart?.call(given, pool$);
+      return pool$.subscribe(subscriber);
+    });
+  };
+}
+
+const SUSPICIOUS_POOL_COUNT = 4;
+/** For each worker, the number of pools that were started by pipelines which are still subscribed to. */
+const startedPools = new Map<unknown, number>();
+
+function warnOfPoolPerValue(worker: unknown, subscriber: Subscriber<never>): void {
+  // Inside `mergeMap`, a URL or a factory is often created anew for each value.
+  const key = worker instanceof URL || typeof worker === 'function' ? String(worker) : worker;
+  const count = (startedPools.get(key) ?? 0) + 1;
+  if (count >= SUSPICIOUS_POOL_COUNT) {
+    return warnOnce(
+      'REARGUARD_POOL_PER_VALUE',
+      () =>
+        `solveWith(worker) has started ${count} pools for the same worker, one per subscription. Inside mergeMap, ` +
+        'concatMap or switchMap, share one pool: const pool = openPool(worker), then solveWith(pool).',
+    );
+  }
+  startedPools.set(key, count);
+  sinkOf(subscriber).add(() => {
+    const left = (startedPools.get(key) as number) - 1;
+    if (left > 0) startedPools.set(key, left);
+    else startedPools.delete(key);
+  });
 }

@@ -107,7 +107,8 @@ export class WorkerPool<R> extends PausableObservable<R> {
 
   /**
    * Stops pulling tasks from the scheduler, finishes and delivers those that were asked for or accepted, then completes.
-   * It does not error, because you asked for the early end, unless `waiting: 'cancel'` leaves it incomplete. Tasks that have
+   * If the scheduler is a pipeline, its head is stopped and every stage finishes. `onInterrupted` tells whether input
+   * was left unread. Tasks that have
    * not entered the queue after `stopTimeout` go to `onDropped`. A paused run is resumed. Does nothing if no run is active.
    *
    * ```marbles

@@ -13,11 +13,12 @@ import type {
 import type { PoolOptions, SolveOptions, WorkerPoolOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { abortedBy } from '../../base/interop/abort-listeners.js';
+import type { Rule } from '../../platform/option-rules.js';
 import { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
 import { clockOf, openLinks } from '../open-workers.js';
-import { checkLimit, checkWorkerPoolOptions } from '../options/check-options.js';
-import type { PoolCore } from '../pool-types.js';
-import { streamOf } from '../streams/feed-request.js';
+import { type CheckedWorkerPoolOptions, checkLimit, checkWorkerPoolOptions } from '../options/check-options.js';
+import type { FeedRequest, PoolCore } from '../pool-types.js';
+import { type Destination, streamOf } from '../streams/feed-request.js';
 import { createPool } from '../topology.js';
 import { WorkerPool } from './worker-pool-observable.js';
 
@@ -99,27 +100,42 @@ export function workerPool<
     Given<K> &
     Named<PoolOptions & SolveOptions<unknown, unknown>>,
 ): WorkerPool<NoInfer<P>> {
-  return uncheckedWorkerPool(options);
+  return workerPoolFactory<P>(options)();
 }
 
-/** `workerPool` for options of any type. They are checked when it runs. */
-export function uncheckedWorkerPool<P>(given: unknown): WorkerPool<P> {
-  let options = checkWorkerPoolOptions(
+/**
+ * Checks the options of `workerPool`, and returns a function that creates independent pools with them.
+ *
+ * @param moreRules - for options that the caller handles itself
+ */
+export function workerPoolFactory<P>(given: unknown, moreRules?: Record<string, Rule<unknown>>): () => WorkerPool<P> {
+  const options = checkWorkerPoolOptions(
     given as WorkerPoolOptions<unknown, unknown>,
     { size: defaultSize() },
     workerProtocols,
+    moreRules,
   );
   const request = streamOf(options.scheduler, options);
-  // Each run needs its own. The first call refuses `setupData` that no worker could receive.
-  const links = () => openLinks(options.worker, options);
-  links();
+  // This rejects `setupData` that no worker could receive.
+  openLinks(options.worker, options);
+  return () => poolOf(options, request);
+}
+
+function poolOf<P>(
+  initial: CheckedWorkerPoolOptions<unknown, unknown>,
+  request: (to: Destination) => FeedRequest,
+): WorkerPool<P> {
+  let options = initial;
   const refusal = () => abortedBy(options.signal);
   let latest: PoolCore | undefined;
   const shared = new SharedMissionRun((consumer, inContext, started, ended) => {
-    const core = createPool(options, links(), clockOf(options.worker), true);
+    const core = createPool(options, openLinks(options.worker, options), clockOf(options.worker), true);
     latest = core;
     started(core);
-    const handle = core.feed(request({ wanted: 'values', consumer, inContext, isMission: true, ended }));
+    const handle = core.feed({
+      ...request({ wanted: 'values', consumer, inContext, isMission: true, ended }),
+      completesEarly: true,
+    });
     return { core, handle };
   }, refusal);
   return new WorkerPool<P>(shared, (option, given) => {

@@ -1,5 +1,6 @@
 import type { Subscriber } from 'rxjs';
-import { Outlet } from '../../base/interop/pause.js';
+import type { Downstream } from '../../pipeline/downstream.js';
+import { Outlet } from '../../pipeline/outlet.js';
 import type { EarlyEnd } from '../../quorum/early-end.js';
 import type { Consumer, InContext } from '../../results/result-sink.js';
 import type { Ending, FeedHandle, PoolCore } from '../pool-types.js';
@@ -11,7 +12,7 @@ export type RunCore = Pick<
 > &
   // Optional: a run on other hosts cannot be observed from here, and its queued tasks are not this process's alone to
   // give up.
-  Partial<Pick<PoolCore, 'measure' | 'observe' | 'giveUp' | 'logs$'>>;
+  Partial<Pick<PoolCore, 'measure' | 'observe' | 'giveUp' | 'logs$' | 'unconsumed'>>;
 
 /** A run that has started: its pool and its one stream of tasks. */
 export interface StartedRun {
@@ -52,10 +53,12 @@ export class MissionRun {
   private hasEnded = false;
   private readonly outlet = new Outlet();
   private readonly events: RunEvents;
+  private readonly downstream: Downstream;
   /** The async context of the subscriber that started the run. */
   private readonly inContext: InContext;
 
-  constructor(inContext: InContext, events: RunEvents) {
+  constructor(inContext: InContext, downstream: Downstream, events: RunEvents) {
+    this.downstream = downstream;
     this.inContext = inContext;
     this.events = events;
   }
@@ -63,12 +66,11 @@ export class MissionRun {
   add(member: RunSubscriber): () => void {
     this.subscribers.add(member);
     this.updateSoleSubscriber();
-    const disconnect = this.outlet.connect(member.subscriber);
+    this.outlet.connect(member.subscriber);
     return () => {
       this.subscribers.delete(member);
       this.updateSoleSubscriber();
       if (this.subscribers.size === 0) this.abandon();
-      disconnect();
     };
   }
 
@@ -146,10 +148,16 @@ export class MissionRun {
     if (this.hasEnded) return;
     this.hasEnded = true;
     this.events.closed();
-    this.events.gone();
-    for (const { subscriber, inContext } of [...this.subscribers]) {
-      inContext(() => (ending ? subscriber.error(ending.error) : subscriber.complete()));
-    }
+    const members = [...this.subscribers];
+    this.downstream.follow(
+      members.map(({ subscriber }) => subscriber),
+      () => {
+        this.events.gone();
+        for (const { subscriber, inContext } of members) {
+          inContext(() => (ending ? subscriber.error(ending.error) : subscriber.complete()));
+        }
+      },
+    );
   }
 
   private abandon(): void {

@@ -27,6 +27,10 @@ export class MissionState {
     this.logs$ = inOwnContext(this.core$.pipe(switchMap((core) => core?.logs$ ?? [])));
   }
 
+  get unconsumed(): number {
+    return this.core$.value?.unconsumed ?? 0;
+  }
+
   /** Observes the active run and all later ones. Returns the function that stops this. */
   observe(observer: Observer): () => void {
     this.observers.set(observer, this.core$.value?.observe?.(observer));

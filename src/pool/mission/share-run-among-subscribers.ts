@@ -1,5 +1,6 @@
 import { BehaviorSubject, distinctUntilChanged, type Observable, type Subscriber } from 'rxjs';
 import { captureContext } from '#platform';
+import { Downstream } from '../../pipeline/downstream.js';
 import { DRAIN_CALLED, type EarlyEnd } from '../../quorum/early-end.js';
 import type { Ending } from '../pool-types.js';
 import { MissionRun, type RunSubscriber, type StartRun } from './mission-run.js';
@@ -11,6 +12,7 @@ import { MissionState } from './mission-state.js';
  */
 export class SharedMissionRun {
   readonly state: MissionState = new MissionState();
+  readonly downstream: Downstream = new Downstream();
   /**
    * Whether a run is active: from before its first task is pulled until all workers and schedulers are gone, just
    * before its subscribers are told of the end.
@@ -42,7 +44,7 @@ export class SharedMissionRun {
       subscriber.error(refused.error);
       return () => undefined;
     }
-    const run = new MissionRun(member.inContext, {
+    const run = new MissionRun(member.inContext, this.downstream, {
       closed: () => {
         if (this.current === run) this.current = undefined;
       },

@@ -133,12 +133,14 @@ export function checkWorkerPoolOptions<T, R>(
   options: WorkerPoolOptions<T, R>,
   defaults: { size: number },
   allowedProtocols: readonly string[],
+  moreRules?: Record<string, Rule<unknown>>,
 ): CheckedWorkerPoolOptions<T, R> {
   const rules: Rules<CheckedWorkerPoolOptions<T, R>> = {
     scheduler: schedulerRule<T>(),
     worker: (given) => checkWorker<T, R>(given, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
+    ...moreRules,
   };
   const checked = checkAll(options, rules, optionHint);
   return fitToWindows(checked, checkCombination(checked), options);

@@ -24,6 +24,7 @@ import {
   text,
   whole,
 } from '../../platform/option-rules.js';
+import { isDropping } from '../../scheduler/overflow-buffer.js';
 import { checkRouting, routingRules } from './routing-option-rules.js';
 
 /** `SolveOptions` with their defaults. */
@@ -35,14 +36,12 @@ export type CheckedSolveOptions<T, R> = Checked<
   readonly deadLetters: NextObserver<DeadLetter<T>> | undefined;
   /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
   readonly growsWithSlots?: boolean | undefined;
-  readonly overflow: Overflow & { readonly strategy: NonNullable<Overflow['strategy']> };
+  readonly overflow: Overflow;
 };
 
-type CheckedOverflow = CheckedSolveOptions<unknown, unknown>['overflow'];
-
-export const overflowRule: Rule<CheckedOverflow> = (given = {}, option) =>
-  nested<CheckedOverflow>({
-    strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer'), 'error'),
+export const overflowRule: Rule<Overflow> = (given = {}, option) =>
+  nested<Overflow>({
+    strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
     bytes: or(byteCount),
     limit: or(whole(0)),
   })(given, option);
@@ -105,8 +104,11 @@ export function checkCombination<
   checkRouting(options);
   const { strategy } = options.overflow;
   // An offset would be committed behind a message that was dropped.
-  if (options.ordered && options.onOutcome && strategy.startsWith('drop'))
+  if (options.ordered && options.onOutcome && isDropping(options.overflow))
     throw refusal('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
+  // The pool then has no queue in which tasks could overtake each other.
+  if (options.priority && isDropping(options.overflow))
+    throw refusal('overflow.strategy', strategy, 'error or buffer if tasks have a priority');
   if (!options.ordered || !options.priority) return options;
   const message =
     'ordered must be left out where there is a priority: results come in the order of the tasks, or by rank';
@@ -139,6 +141,7 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   on: or(label),
   onProgress: or(callable()),
   onDropped: or(callable()),
+  onInterrupted: or(callable()),
   onOutcome: or(callable()),
   payload: or(callable()),
 });

@@ -1,12 +1,13 @@
 import type { Subscription } from 'rxjs';
 import { warn } from '#platform';
+import type { StopRequest, Supplier } from '../../base/contract/pipeline.js';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
 import type { QueueKind } from '../../base/contract/task-queue.js';
 import { asSourceError } from '../../base/errors/as-source-error.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
-import type { StreamCounts } from '../../base/errors/error-classes.js';
+import type { PoolClosedError, StreamCounts } from '../../base/errors/error-classes.js';
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import { type EarlyEnd, incompleteError } from '../../quorum/early-end.js';
@@ -44,7 +45,7 @@ export interface FeedPool extends ByteLimitOptions {
  * There may be a hundred thousand feeds at a time, so each is one object with methods: closures took three times the
  * memory.
  */
-export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
+export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   readonly id: FeedId;
   readonly request: FeedRequest;
   /** All tasks are settled and delivered, and the scheduler is gone. */
@@ -96,6 +97,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     this.ended = ended;
     this.cancelReason = abortedBy(request.signal) ?? pool.refusal(request);
     this.sink = request.sink(this);
+    if (request.outlet) request.outlet.supplier = this;
   }
 
   /** Number of values that the scheduler has dropped so far. */
@@ -104,7 +106,23 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
   }
 
   get outlet(): Stage['outlet'] {
-    return this.request.outlet ?? this.request.reader?.outlet;
+    return this.request.outlet;
+  }
+
+  get slots(): number {
+    return this.pool.capacity + this.pool.dispatcher.state.addedSlots;
+  }
+
+  get isLossy(): boolean {
+    return this.source?.upstream?.isLossy ?? false;
+  }
+
+  get sharedSources(): Supplier['sharedSources'] {
+    return this.source?.upstream?.sharedSources ?? [];
+  }
+
+  get hasUnreadInput(): boolean {
+    return this.incompleteError() !== undefined;
   }
 
   get sizeOf(): Stage['sizeOf'] {
@@ -148,7 +166,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     const { request } = this;
     // Listen before any user code runs: the scheduler itself may abort the signal.
     if (request.signal && !this.cancelReason)
-      this.stopListening = onAbort(request.signal, (reason) => this.cancel(reason));
+      this.stopListening = onAbort(request.signal, (reason) => this.abort(reason));
     const { patience, dispatcher } = this.pool;
     request.kept?.join(dispatcher, this.id);
     const reuse = patience.checkClones && !request.adopt ? new ReuseWatch() : undefined;
@@ -172,14 +190,43 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     else if (this.endedWhileOpening) this.sourceEnded();
   }
 
-  drain(early?: EarlyEnd): void {
+  drain(early?: EarlyEnd, shared: StopRequest['shared'] = []): void {
     if (this.isDelivered || this.cancelReason) return;
-    if (early && !early.isWanted) this.earlyEnd = early;
-    if (!early || early.isWanted) this.isAtEnd = true;
-    if (this.drainTimer) return;
+    if (early && (!early.isWanted || !this.earlyEnd)) this.earlyEnd = early;
+    if (!this.earlyEnd) this.isAtEnd = true;
+    this.isDrained ||= early !== undefined;
+    const upstream = this.source?.upstream;
+    if (!early || !upstream) return this.drainSource();
+    this.inContext(() => upstream.stopHead({ early, timeout: this.pool.patience.stopTimeout, shared }));
+    upstream.onEnd(() => this.drainSource());
+  }
+
+  /** A downstream pool is shutting down, and reports the unread input itself. */
+  stopHead({ early, shared }: StopRequest): void {
+    if (!this.opened) return;
+    this.drain({ ...early, isWanted: true }, shared);
+    if (early.cancelsWaiting) this.pool.dispatcher.apply({ type: 'no-workers', feed: this.id, reason: early.cause });
+  }
+
+  /** Tells downstream stages that the coming error is a cancellation, after which they must not finish their work. */
+  markAborted(reason: unknown): void {
+    if (this.request.outlet && !this.isDelivered) this.request.outlet.cancellation ??= { reason };
+  }
+
+  abort(reason: unknown): void {
+    this.markAborted(reason);
+    this.cancel(reason);
+  }
+
+  private inContext(work: () => void): void {
+    if (this.request.inContext) this.request.inContext(work);
+    else work();
+  }
+
+  private drainSource(): void {
+    if (this.isDelivered || this.cancelReason || this.drainTimer) return;
     const { pool, source, isStopping } = this;
     this.isStopping = true;
-    this.isDrained ||= early !== undefined;
     if (!isStopping) {
       const hasMore = source?.drain?.();
       // The source may have ended in that call, or cancelled the stream.
@@ -285,7 +332,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
       else this.failed(error);
     }
     const isTold = this.request.dropped || this.sink.drop;
-    if (isTold || !this.isDrained || cause || this.cancelReason || (this.earlyEnd && !this.hasEnded)) return;
+    if (isTold || !this.isDrained || cause || this.cancelReason || (!this.earlyEnd?.isWanted && !this.hasEnded)) return;
     warn(`a drain has left ${values.length} tasks of the scheduler unsolved. To get them, give the option onDropped`);
   }
 
@@ -333,8 +380,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     }
     if (this.cancelReason) return;
     this.hasSourceEnded = true;
-    if (this.isStopping) return this.closeSource();
+    const isDraining = this.isStopping || this.isDrained;
     this.isStopping = true;
+    if (isDraining) return this.closeSource();
     this.isAtEnd = true;
     this.reportSchedulerDone();
     this.pool.dispatcher.apply({ type: 'source-ended', feed: this.id });
@@ -342,14 +390,18 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
 
   private startDispatch(source: Source, reuse: ReuseWatch | undefined): void {
     const { request, pool, id, sink } = this;
-    const { resultCapacity, maxAttempts, timeout, rerun } = request;
+    const { maxAttempts, timeout, rerun } = request;
+    // Values that wait in the pool can no longer be dropped, so a lossy stream gets no more than the workers can run.
+    const isLossy = this.isLossy && !request.queue.ranked;
+    const slots = Math.max(1, pool.capacity);
+    const resultCapacity = isLossy ? Math.min(slots, request.resultCapacity) : request.resultCapacity;
     pool.dispatcher.open(
       {
         id,
         solver: request.solver,
         ...pool.queue(request.queue),
-        maxUnsettled: pool.maxUnsettled,
-        growsWithSlots: request.growsWithSlots,
+        maxUnsettled: isLossy ? slots : pool.maxUnsettled,
+        growsWithSlots: isLossy || request.growsWithSlots,
         adopt: reuse ? (task) => void reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,
@@ -407,10 +459,25 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage {
     this.request.ended(this.cancelReason ?? this.sourceFailure ?? this.incompleteEnding());
   }
 
-  private incompleteEnding(): Ending {
+  private incompleteError(): PoolClosedError | undefined {
     const { earlyEnd, counts, isAtEnd, givenUp = [] } = this;
-    const error = earlyEnd && counts && incompleteError(earlyEnd, { counts, isAtEnd, givenUp });
-    return error && { error, isOrderly: true };
+    return earlyEnd && counts && incompleteError(earlyEnd, { counts, isAtEnd, givenUp });
+  }
+
+  /** Reports that a shutdown has cut the stream short, if it has. */
+  private incompleteEnding(): Ending {
+    const error = this.incompleteError();
+    if (!error) return undefined;
+    const { onInterrupted, completesEarly } = this.request;
+    try {
+      this.inContext(() => onInterrupted?.(error));
+    } catch (thrown) {
+      return { error: thrown, isOrderly: true };
+    }
+    if (this.earlyEnd?.isWanted && error.cancelled === 0) return undefined;
+    if (!completesEarly) return { error, isOrderly: true };
+    if (!onInterrupted) warn(`${error.message}. To handle this, set the onInterrupted option.`);
+    return undefined;
   }
 
   private finishIfGone(): void {

@@ -1,3 +1,4 @@
+import { isObservable } from 'rxjs';
 import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource } from '../../base/contract/source.js';
@@ -13,6 +14,7 @@ import type { InContext } from '../../results/result-sink.js';
 import type { StartScheduler } from '../../scheduler/adapters/from-thread.js';
 import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
+import { isDropping } from '../../scheduler/overflow-buffer.js';
 import { sourceInContext } from '../../scheduler/source-in-context.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 import { routingOf } from '../options/routing-option-rules.js';
@@ -58,10 +60,10 @@ export function sourceFor<T>(
   scheduler: Scheduler<T>,
   overflow: CheckedSolveOptions<T, unknown>['overflow'],
 ): OpenSource<T> {
-  return (
-    (scheduler as { [SOURCE]?: OpenSource<T> } | undefined)?.[SOURCE] ??
-    sourceOf<T>(scheduler, overflow, startScheduler).open
-  );
+  const own = (scheduler as { [SOURCE]?: OpenSource<T> } | undefined)?.[SOURCE];
+  // An overflow strategy applies to what an Observable emits, so it has to be subscribed to.
+  if (own && !(isDropping(overflow) && isObservable(scheduler))) return own;
+  return sourceOf<T>(scheduler, overflow, startScheduler).open;
 }
 
 /** Returns what follows the results of a stream. The source of a queue on a server does so as a journal does. */
@@ -120,6 +122,7 @@ export function streamFrom<T, R>(
           inContext(() => {
             for (const task of tasks) onDropped(task as T);
           })),
+      onInterrupted: options.onInterrupted,
       signal,
       isMission,
       sink(events) {

@@ -32,6 +32,11 @@ export class Feeds {
     return droppedBefore;
   }
 
+  /** Number of results that wait because their Observable is paused. */
+  get unconsumed(): number {
+    return [...this.open.values()].reduce((sum, { request }) => sum + (request.outlet?.waiting?.size ?? 0), 0);
+  }
+
   /** What the streams wait for, apart from their tasks. */
   get awaited(): string[] {
     return [...this.open.values()].flatMap(({ awaited }) => awaited ?? []);
@@ -66,6 +71,10 @@ export class Feeds {
 
   cancel(reason: unknown): void {
     for (const feed of [...this.open.values()]) feed.cancel(reason);
+  }
+
+  markAborted(reason: unknown): void {
+    for (const feed of this.open.values()) feed.markAborted(reason);
   }
 
   /** Cancels the streams whose tasks wait for a worker. */

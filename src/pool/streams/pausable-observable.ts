@@ -1,5 +1,6 @@
-import { Observable, type Operator } from 'rxjs';
-import { pullBuffer } from '../../results/pull-buffer.js';
+import { Observable, type Operator, type Subscriber, type TeardownLogic } from 'rxjs';
+import { dropHeld } from '../../base/interop/held.js';
+import { type Origin, originOf, setOrigin } from '../../pipeline/subscriber-chain.js';
 import { fromObservable } from '../../scheduler/adapters/from-observable.js';
 import { ResultIterator } from './result-iterator.js';
 
@@ -10,23 +11,33 @@ import { ResultIterator } from './result-iterator.js';
  * ```marbles
  * A full stage pauses the source, across a filter
  *
- * pullFrom   (abcxd)-----(eyf)-----(g|)
- * filter     (abcd)------(ef)------(g|)
- * worker 1   a========b==c======d==e=====f==g==----
- * solveWith  ---------A--B------C--D-----E--F--(G|)
+ * pullFrom   (ab)--c--(xd)--e--(yf)--g--|
+ * filter     (ab)--c--d-----e--f-----g--|
+ * worker 1   a=====b==c=====d==e=====f==g==----
+ * solveWith  ------A--B-----C--D-----E--F--(G|)
  * ```
  *
- * **Backpressure** It emits nothing while one of those stages is full, so with several subscribers the slowest counts.
- * A plain subscriber never pauses it. It completes only after all values were emitted. An error does not wait, but
- * that of a pool's scheduler comes after the results of the tasks that were accepted.
+ * **Backpressure** It emits nothing while the next stage has no capacity. With several subscribers, across a Subject,
+ * or before `concatMap` and `mergeMap`, it pauses only for a large backlog, and each pause has a timeout, so that it
+ * cannot deadlock. A plain subscriber never pauses it. Completion and errors follow the results that it holds.
  *
  * @typeParam T - what is emitted.
  * @example
  * {@includeCode ../../../docs/snippets/guides/iterate-pipe.ts}
  */
 export class PausableObservable<T> extends Observable<T> implements AsyncIterable<T> {
+  /** @internal */
+  constructor(subscribe: (subscriber: Subscriber<T>) => TeardownLogic) {
+    const origin: Origin = new Set();
+    super((subscriber) => {
+      setOrigin(subscriber, origin);
+      return subscribe(subscriber);
+    });
+    setOrigin(this, origin);
+  }
+
   /**
-   * Subscribes at the first `next()`, and pauses the pipe while 16 values wait for the loop. Values that came before an
+   * Subscribes at the first `next()`, and requests one value for each call. Values that came before an
    * error are returned before it. Leaving the loop unsubscribes.
    *
    * It also serves `Readable.from`, `ReadableStream.from` and the `Observable.from` of browsers. What `pipe` returns can
@@ -38,30 +49,33 @@ export class PausableObservable<T> extends Observable<T> implements AsyncIterabl
 
   /** @internal The operators of RxJS make their result with this. */
   override lift<R>(operator?: Operator<T, R>): Observable<R> {
-    return Object.setPrototypeOf(super.lift(operator), PausableObservable.prototype);
+    const lifted$ = Object.setPrototypeOf(super.lift(operator), PausableObservable.prototype);
+    setOrigin(lifted$, originOf(this));
+    return lifted$;
   }
 }
 
 /** Returns an iterator that subscribes to an Observable, and pauses its pipe while the loop is behind. */
 const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
   new ResultIterator<T>((consumer, _inContext, ended) => {
-    const consumed = (count: number): void => {
-      if (count > 0) source.request(count);
-    };
-    const output = pullBuffer(consumer, { consumed }, 1);
+    const requested: unknown[] = [];
     const fail = (error: unknown): void => ended({ error });
-    const stage = {
-      get outlet() {
-        return consumer.outlet;
-      },
-      holds: true,
-      cancel: fail,
+    const next = (values: T[]): void => {
+      requested.push(...values);
+      consumer.arrived();
     };
     const source = fromObservable(values$, undefined)(
-      { next: ([value]) => consumed(output.emit(value)), end: () => ended(undefined), fail },
-      { stage },
+      { next, end: () => ended(undefined), fail },
+      { stage: { holds: true, cancel: fail } },
     );
-    source.request(1);
+    consumer.attach({
+      get size() {
+        return requested.length;
+      },
+      take: () => requested.shift(),
+      demand: () => source.request(1),
+      clear: () => requested.splice(0).forEach(dropHeld),
+    });
     const close = (): void => {
       source.close();
       ended(undefined);

@@ -1,7 +1,6 @@
 import { captureContext } from '#platform';
-import type { Ticket } from '../../base/contract/pause.js';
+import type { Ticket } from '../../base/contract/pipeline.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
-import { readingOutlet } from '../../base/interop/pause.js';
 import type { InContext, PullingConsumer, ResultBuffer } from '../../results/result-sink.js';
 import type { Ending, FeedHandle } from '../pool-types.js';
 
@@ -51,7 +50,6 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   private readonly hands: [Ticket[], ...Ticket[][]] = [[]];
   private hasLoop = false;
   private readonly consumer = {
-    outlet: undefined as PullingConsumer['outlet'],
     attach: (buffer: ResultBuffer): void => {
       this.buffer = buffer;
     },
@@ -81,10 +79,10 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
 
   private nextFor(hand: Ticket[]): Promise<IteratorResult<R, undefined>> {
     release(hand, true);
-    this.consumer.outlet ??= readingOutlet();
     return new Promise((resolve, reject) => {
       this.pendingNext.push({ hand, resolve, reject });
       if (!this.leaveReason) this.begin();
+      this.buffer?.demand?.();
       this.settlePending();
     });
   }

@@ -3,7 +3,8 @@ import { captureContext } from '#platform';
 import type { Outcome } from '../../base/contract/outcome.js';
 import type { SolveOptions } from '../../base/contract/pool-options.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
-import { Outlet } from '../../base/interop/pause.js';
+import { Downstream } from '../../pipeline/downstream.js';
+import { Outlet } from '../../pipeline/outlet.js';
 import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } from '../options/check-options.js';
 import { mapOptions } from '../options/routing-option-rules.js';
 import { type CrewLimits, fitToWindows } from '../options/window-option-rules.js';
@@ -15,6 +16,7 @@ import { createTransformStream } from './transform-stream.js';
 
 /** Creates streams of results on a pool. All options are checked before a method returns. */
 export interface Streams {
+  readonly downstream: Downstream;
   values<T, R, P>(
     core: PoolCore,
     scheduler: Scheduler<T>,
@@ -48,12 +50,16 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
     fitToWindows(pool, checkSolveOptions<T, R>(options as SolveOptions<T, R> | undefined), options);
   const of = <T, R>(scheduler: Scheduler<T>, options: CheckedSolveOptions<T, R>): Request =>
     streamOf(scheduler, options, pool);
+  const downstream = new Downstream();
+  const observable = <V>(core: PoolCore, wanted: Wanted, request: Request): PausableObservable<V> =>
+    stream(core, wanted, (to) => ({ ...request(to), completesEarly: true }), downstream);
   return {
-    values: (core, scheduler, options) => stream(core, 'values', of(scheduler, checked(options))),
+    downstream,
+    values: (core, scheduler, options) => observable(core, 'values', of(scheduler, checked(options))),
     outcomes: (core, scheduler, options) =>
-      stream(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options as never), options))),
+      observable(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options as never), options))),
     inOrder: (core, scheduler, options) =>
-      stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) })),
+      stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) }), downstream),
     iteration(core, scheduler, options) {
       const checkedOptions = checked(options);
       const open = sourceFor(scheduler, checkedOptions.overflow);
@@ -71,6 +77,7 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
   };
 }
 
+type Wanted = 'values' | 'outcomes';
 type Request = (to: Destination) => FeedRequest;
 
 class PausableConsumer {
@@ -91,7 +98,7 @@ class PausableConsumer {
   }
 }
 
-function stream<V>(core: PoolCore, wanted: 'values' | 'outcomes', request: Request): PausableObservable<V> {
+function stream<V>(core: PoolCore, wanted: Wanted, request: Request, downstream: Downstream): PausableObservable<V> {
   return new PausableObservable((subscriber) => {
     const refused = core.refusal();
     if (refused) return subscriber.error(refused.error);
@@ -106,7 +113,9 @@ function stream<V>(core: PoolCore, wanted: 'values' | 'outcomes', request: Reque
         isMission: false,
         ended: (ending) => {
           isOver = true;
-          inContext(() => (ending ? subscriber.error(ending.error) : subscriber.complete()));
+          downstream.follow([subscriber], () =>
+            inContext(() => (ending ? subscriber.error(ending.error) : subscriber.complete())),
+          );
         },
       }),
     );

@@ -2,7 +2,6 @@ import type { Subscription } from 'rxjs';
 import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
 import { endsReads, iteratorFrom, readStep } from '../../base/interop/iterator-protocol.js';
-import { readFor } from '../../base/interop/pause.js';
 import { rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
 import { warnOfStuckScheduler } from '../../platform/stuck-scheduler.js';
@@ -134,7 +133,7 @@ class AsyncIteratorSource<T> implements Source {
 
   // Async, so that an iterator that throws is treated like one that rejects.
   private async step(): Promise<IteratorResult<T>> {
-    return readStep(await readFor(this.stage?.outlet, () => this.iterator.next()));
+    return readStep(await this.iterator.next());
   }
 
   private async release(): Promise<void> {

@@ -180,8 +180,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const source$ = pullFrom(pulled('abcxdeyfg', film.marbles('pullFrom')));
     const kept$ = film.show('filter', source$.pipe(filter((letter) => letter < 'x')));
     const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3, f: 3, g: 3 });
-    // A limit below 16 lowers the high mark, so that the picture stays small.
-    const options = { size: 1, queueCapacity: 1, batch: 1, overflow: { limit: 2 } };
+    const options = { size: 1, queueCapacity: 1, batch: 1 };
     film.show('solveWith', kept$.pipe(solveWith(worker, options))).subscribe();
     return film.develop('A full stage pauses the source, across a filter', 24);
   },

@@ -78,13 +78,14 @@ function start(place: Place, ending: Ending): { end(): Promise<unknown>; termina
   const solve = place.solve ?? ((task: number) => new Promise<number>((resolve) => setTimeout(resolve, 20, task)));
   const worker = inlineWorker(solve, place.hooks);
   const aborter = new AbortController();
-  const options = { ...place.options, resultCapacity: 4, signal: aborter.signal };
+  const options = { ...place.options, resultCapacity: 4, signal: aborter.signal, onInterrupted: () => undefined };
   const crew = { size: 1, queueCapacity: 4, stopTimeout: STOP_MS };
   if (ending === '`drain()`') {
     if (pull) return undefined;
     const pool$ = workerPool({ ...crew, ...options, scheduler, worker });
-    const ended = new Promise((resolve) => pool$.subscribe({ error: resolve, complete: () => resolve(undefined) }));
-    pool$.pipe(stage).subscribe({ error: () => undefined });
+    const ended = new Promise((resolve) =>
+      pool$.pipe(stage).subscribe({ error: resolve, complete: () => resolve(undefined) }),
+    );
     return { end: () => Promise.all([pool$.drain(), ended]), terminate: () => pool$.terminate() };
   }
   const pool = openPool(worker, crew);

@@ -17,3 +17,14 @@ test.each([
     expect(message).toContain(`${signal} ended the pool before the scheduler of this stream was at its end: of `);
   },
 );
+
+test('at SIGTERM the pipeline of the guide flushes its buffer, and saves every finished result', async () => {
+  const example = startExample('docs/snippets/guides/pipeline-shutdown.js');
+  await example.until('stdout', /^working$/m);
+  example.signal('SIGTERM');
+  expect(await example.ended).toMatchObject({
+    code: 143,
+    stdout: 'working\nevery finished result was saved: true\n',
+    stderr: expect.stringContaining('draining'),
+  });
+});

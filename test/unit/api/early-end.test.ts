@@ -33,7 +33,7 @@ import {
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { latest } from '../../support/mission.js';
-import { collect, counted, fakeTimeForEach, settle } from '../../support/pipes.js';
+import { collect, counted, FAIL_IF_INTERRUPTED, fakeTimeForEach, settle } from '../../support/pipes.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -157,7 +157,10 @@ describe('a drain', () => {
 
   it('of an open pool lists them in the error of the stream, or completes it', async () => {
     const pool = openPool(worker, { size: 1, queueCapacity: 8 });
-    const [short, long] = [collect(pool.solve(range(0, 50))), collect(pool.solve(range(0, 2000)))];
+    const [short, long] = [
+      collect(pool.solve(range(0, 50), FAIL_IF_INTERRUPTED)),
+      collect(pool.solve(range(0, 2000), FAIL_IF_INTERRUPTED)),
+    ];
     await settle(pool.close());
     expect([short.values.length, short.ending]).toEqual([50, 'complete']);
     expect(long.ending).toBeInstanceOf(PoolClosedError);
@@ -171,11 +174,11 @@ it('onDropped gets what overflow drops, and what waits when a run is aborted', a
     overflow: { strategy: 'drop-oldest', limit: 20 },
     signal: aborter.signal,
   });
-  expect(dropped).toEqual([...counted(10)]);
+  expect(dropped).toEqual([...counted(9)]);
   aborter.abort();
   await settle();
-  expect(latest(pool$.status$)).toMatchObject({ cancelled: 9, dropped: 21 });
-  expect(dropped).toHaveLength(21);
+  expect(latest(pool$.status$)).toMatchObject({ cancelled: 1, dropped: 29 });
+  expect(dropped).toHaveLength(29);
 });
 
 describe('a scheduler function', () => {
@@ -474,7 +477,7 @@ describe('close', () => {
     const slow = inlineWorker((n: number) => wait(1000).then(() => n));
     const pool = openPool(slow, { size: 2 });
     const calls = Promise.allSettled([...counted(9)].map((n) => pool.run(n)));
-    const { pool$, run } = mission(from(counted(9)), { worker: slow, size: 2 });
+    const { pool$, run } = mission(from(counted(9)), { worker: slow, size: 2, ...FAIL_IF_INTERRUPTED });
     await vi.advanceTimersByTimeAsync(500);
     pool$.drain({ waiting: 'cancel' });
     await settle(pool.close({ waiting: 'cancel' }));

@@ -4,6 +4,7 @@ import { fileJournal } from 'rearguard/journal';
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
 import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
+import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 const signals = ['SIGUSR2'];
@@ -36,6 +37,7 @@ describe('a task that fails when a signal comes', () => {
         journal: fileJournal(path),
         id: (task) => task,
         deadLetters: (letter) => dead.push(letter),
+        ...FAIL_IF_INTERRUPTED,
         ...options,
       });
     const first$ = job(interrupted);
@@ -52,7 +54,9 @@ describe('a task that fails when a signal comes', () => {
     );
     drainOnSignals(pool, { signals, waiting });
     const outcomes: unknown[] = [];
-    const end = lastValueFrom(pool.solve(['a'], { onOutcome: (outcome) => outcomes.push(outcome) }));
+    const end = lastValueFrom(
+      pool.solve(['a'], { ...FAIL_IF_INTERRUPTED, onOutcome: (outcome) => outcomes.push(outcome) }),
+    );
     await firstValueFrom(pool.status$.pipe(filter(({ waitingRetry, failed }) => waitingRetry + failed > 0)));
     signal();
     await expect(end).rejects.toMatchObject({ givenUp: ['a'] });
@@ -64,6 +68,7 @@ describe('a task that fails when a signal comes', () => {
     const pool$ = workerPool({
       scheduler: ['a'],
       worker: inlineBatchWorker<string, string>(interrupted),
+      ...FAIL_IF_INTERRUPTED,
       window: { size: 2 },
       deadLetters: () => expect.unreachable(),
     });

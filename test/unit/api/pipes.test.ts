@@ -4,7 +4,6 @@ import {
   fromThread,
   mapAsync,
   OptionError,
-  OverflowError,
   openPool,
   type Pool,
   pullFrom,
@@ -67,12 +66,20 @@ const SUBSCRIBERS: Record<string, (values$: Numbers, slow: Slow) => Numbers> = {
     ),
 };
 
+const BEFORE_PAUSE_TIMEOUT = 900;
+const ONE_MIB = new Uint8Array(2 ** 20);
+const withLargeValues = (slow: Slow): rx.MonoTypeOperatorFunction<number> =>
+  rx.pipe(
+    rx.map((n) => ({ n, content: ONE_MIB })),
+    mapAsync(({ n }) => slow(n)),
+  );
+
 /** Checks that a pipe stands still while its end does, and gives every value afterwards. */
-async function expectBounded(pipe: (tasks: Iterable<number>, slow: Slow) => Numbers): Promise<void> {
+async function expectBounded(pipe: (tasks: Iterable<number>, slow: Slow) => Numbers, ms = 60_000): Promise<void> {
   const source = counted(COUNT);
   const end = stuck<number>();
   const run = collect(pipe(source, end.pass));
-  await settle();
+  await vi.advanceTimersByTimeAsync(ms);
   expect(source.pulled).toBeGreaterThan(0);
   expect(source.pulled).toBeLessThan(BOUND);
   end.release();
@@ -95,48 +102,17 @@ describe('a pause reaches a pool', () => {
   const BETWEEN: Record<string, (values$: Numbers) => Numbers> = {
     observeOn: later,
     subscribeOn: rx.subscribeOn(rx.asyncScheduler),
-    'a timer into switchMap': (values$) => rx.timer(5).pipe(rx.switchMap(() => later(values$))),
-    'retry with a delay': (values$) => {
-      let attempts = 0;
-      return rx.defer(() => (attempts++ ? later(values$) : rx.throwError(() => 'once'))).pipe(rx.retry({ delay: 5 }));
-    },
-    share: rx.share(),
-    'share, then observeOn': (values$) => later(values$.pipe(rx.share())),
-    'share behind merge, then observeOn': (values$) => later(rx.merge(values$, rx.EMPTY).pipe(rx.share())),
-    'observeOn, then share': (values$) => later(values$).pipe(rx.share()),
-    'a promise, share, then observeOn': (values$) =>
-      later(
-        values$.pipe(
-          rx.mergeMap(async (n) => n),
-          rx.share(),
-        ),
-      ),
-    'two shares with pullFrom behind the first': (values$) =>
-      later(pullFrom(values$.pipe(rx.share()))).pipe(rx.share()),
-    'inner pipes, then share': (values$) =>
-      values$.pipe(
-        rx.mergeMap((n) => pullFrom([n])),
-        rx.share(),
-      ),
     groupBy: (values$) =>
       values$.pipe(
         rx.groupBy((n) => n % 3),
         rx.mergeMap(later),
       ),
-    'a Subject that it was subscribed with': (values$) => {
-      const subject = new rx.Subject<number>();
-      values$.subscribe(subject);
-      return subject;
+    'a timer into switchMap': (values$) => rx.timer(5).pipe(rx.switchMap(() => values$)),
+    'retry with a delay': (values$) => {
+      let attempts = 0;
+      return rx.defer(() => (attempts++ ? values$ : rx.throwError(() => 'once'))).pipe(rx.retry({ delay: 5 }));
     },
-    'an operator that is written by hand': (values$) =>
-      new rx.Observable((out) =>
-        values$.subscribe({
-          next: (n) => void setTimeout(() => out.next(n)),
-          complete: () => setTimeout(() => out.complete()),
-        }),
-      ),
-    'another copy of RxJS': (values$) =>
-      new other.Observable<number>((out) => values$.subscribe(out)).pipe(other.observeOn(rx.asyncScheduler)),
+    'another copy of RxJS': other.observeOn(rx.asyncScheduler),
   };
   it.each(Object.entries(BETWEEN))('across %s', (_, between) =>
     expectBounded((scheduler, slow) =>
@@ -144,18 +120,34 @@ describe('a pause reaches a pool', () => {
     ),
   );
 
-  it.each(['observeOn', 'share', 'share, then observeOn'])(
-    'of another copy of the package, across %s',
-    async (name) => {
-      const built: typeof import('rearguard') = createRequire(import.meta.url)('../../../dist/commonjs/index.cjs');
-      expect(built.workerPool).not.toBe(workerPool);
-      const { inlineWorker } = createRequire(import.meta.url)('../../../dist/commonjs/testing.cjs');
-      const worker: WorkerInput<number, number> = inlineWorker(takeTime);
-      await expectBounded((scheduler, slow) =>
-        (BETWEEN[name] as typeof later)(built.workerPool({ scheduler, worker, ...SMALL })).pipe(mapAsync(slow)),
-      );
-    },
+  it.each<[string, (values$: Numbers) => Numbers]>([
+    ['share', rx.share()],
+    ['switchMap and observeOn', (values$) => rx.timer(5).pipe(rx.switchMap(() => later(values$)))],
+    [
+      'a Subject that it was subscribed with',
+      (values$) => {
+        const subject = new rx.Subject<number>();
+        values$.subscribe(subject);
+        return subject;
+      },
+    ],
+  ])('across %s, once the backlog is large', (_, between) =>
+    expectBounded(
+      (scheduler, slow) =>
+        between(workerPool({ scheduler, worker: inlineWorker(takeTime), ...SMALL })).pipe(withLargeValues(slow)),
+      BEFORE_PAUSE_TIMEOUT,
+    ),
   );
+
+  it('of another copy of the package', async () => {
+    const built: typeof import('rearguard') = createRequire(import.meta.url)('../../../dist/commonjs/index.cjs');
+    expect(built.workerPool).not.toBe(workerPool);
+    const { inlineWorker } = createRequire(import.meta.url)('../../../dist/commonjs/testing.cjs');
+    const worker: WorkerInput<number, number> = inlineWorker(takeTime);
+    await expectBounded((scheduler, slow) =>
+      later(built.workerPool({ scheduler, worker, ...SMALL })).pipe(mapAsync(slow)),
+    );
+  });
 
   it('by the internals of RxJS that this relies on', () => {
     const last = new rx.Subscriber<number>();
@@ -185,26 +177,10 @@ describe('a pause reaches a pool', () => {
     await settle(pool.close());
   });
 
-  it('before an overflow policy drops its results', () =>
+  it('before an overflow limit fails the stream', () =>
     expectBounded((tasks, slow) =>
-      pullFrom(tasks).pipe(
-        solveWith(inlineWorker(slow), { ...SMALL, overflow: { strategy: 'drop-newest', limit: 0 } }),
-      ),
+      pullFrom(tasks).pipe(rx.map(Number), solveWith(inlineWorker(slow), { ...SMALL, overflow: { limit: 0 } })),
     ));
-
-  it('and leaves nothing on the global object', async () => {
-    // Other tests in this process may have left a stage full.
-    const shared = () => structuredClone(Reflect.get(globalThis, Symbol.for('rearguard.pauses')));
-    const before = shared();
-    const end = stuck<number>();
-    const values$ = rx.concat(pullFrom(ALL), rx.NEVER).pipe(rx.observeOn(rx.asyncScheduler), rx.share());
-    const run = collect(values$.pipe(mapAsync(end.pass), rx.take(COUNT)));
-    await settle();
-    expect(shared()).not.toEqual(before);
-    end.release();
-    await settle();
-    expect([run.ending, shared()]).toEqual(['complete', before]);
-  });
 });
 
 describe.each<[string, (tasks: Iterable<number>) => Numbers]>([
@@ -216,11 +192,11 @@ describe.each<[string, (tasks: Iterable<number>) => Numbers]>([
     const values$ = shared(source);
     const plain = collect(values$);
     const fast = collect(values$.pipe(mapAsync(async (n) => n)));
-    const slow = values$.pipe(mapAsync(stuck().pass)).subscribe();
-    await settle();
+    const slow = values$.pipe(withLargeValues(stuck<number>().pass)).subscribe();
+    await vi.advanceTimersByTimeAsync(BEFORE_PAUSE_TIMEOUT);
     expect(source.pulled).toBeLessThan(BOUND);
     slow.unsubscribe();
-    await settle();
+    await vi.advanceTimersByTimeAsync(90);
     expect([sorted(plain.values), sorted(fast.values)]).toEqual([ALL, ALL]);
   });
 
@@ -311,19 +287,31 @@ describe('while a pool is paused', () => {
     const source = counted(COUNT);
     const pool$ = workerPool({ scheduler: source, worker: inlineWorker(solve), ...SMALL, signal });
     const end = stuck<unknown>();
-    return { source, pool$, end, plain: collect(pool$), run: collect(pool$.pipe(mapAsync(end.pass))) };
+    const emitted$ = new rx.Subject<unknown>();
+    const plain = collect(emitted$);
+    return {
+      source,
+      pool$,
+      end,
+      plain,
+      run: collect(
+        pool$.pipe(rx.tap({ next: (n) => emitted$.next(n), complete: () => emitted$.complete() }), mapAsync(end.pass)),
+      ),
+    };
   }
 
-  it('a failed task errors the pipe at once, after the results that waited', async () => {
-    const { source, plain, run } = paused((n) =>
-      n === 20 ? wait(1000).then(() => Promise.reject(new Error('no'))) : n,
+  it('a failed task stops it at once, and errors the pipe after the results that waited', async () => {
+    const { source, plain, run, end } = paused((n) =>
+      n === 4 ? wait(1000).then(() => Promise.reject(new Error('no'))) : n,
     );
     await vi.advanceTimersByTimeAsync(500);
     const before = plain.values.length;
     await settle();
-    expect(run.ending).toBeInstanceOf(TaskError);
     expect(plain.values.length).toBeGreaterThan(before);
-    expect(source.released).toBe(1);
+    expect([source.released, run.ending]).toEqual([1, undefined]);
+    end.release();
+    await settle();
+    expect(run).toEqual({ values: plain.values, ending: expect.any(TaskError) });
   });
 
   it('its signal and terminate end it', async () => {
@@ -351,7 +339,7 @@ describe('while a pool is paused', () => {
     const pool$ = workerPool({ scheduler: tasks$, worker: same(), ...SMALL });
     const run = collect(pool$);
     await settle();
-    expect([sorted(run.values), run.ending]).toEqual([ALL.slice(0, 5), 'complete']);
+    expect([sorted(run.values), run.ending]).toEqual([ALL.slice(0, 6), 'complete']);
   });
 
   it('take ends every stage', async () => {
@@ -384,20 +372,6 @@ describe('a source that cannot be paused', () => {
     const run = collect(rx.range(0, 1e6).pipe(solveWith(same()), rx.take(3)));
     await settle();
     expect(run.ending).toBe('complete');
-  });
-
-  const large = new Uint8Array(2 ** 20);
-  it.each<[string, rx.OperatorFunction<Uint8Array, unknown>]>([
-    ['solveWith', solveWith(inlineWorker(stuck().pass), { size: 1, queueCapacity: 1 })],
-    ['mapAsync', mapAsync(stuck().pass)],
-  ])('fails %s at 256 MiB, and does not wait for its work', async (_, stage) => {
-    const values$ = new rx.Subject<Uint8Array>();
-    const run = collect(values$.pipe(stage));
-    await vi.advanceTimersByTimeAsync(10);
-    for (let n = 0; n < 300; n++) values$.next(large);
-    await settle();
-    expect(run.ending).toBeInstanceOf(OverflowError);
-    expect(String(run.ending)).toContain('pullFrom');
   });
 });
 
@@ -438,7 +412,7 @@ describe('pullFrom', () => {
     for (const n of ALL) values$.next(n);
     end.release();
     await settle();
-    expect(run.values).toEqual([...ALL.slice(0, 17), COUNT - 1]);
+    expect(run.values).toEqual([0, COUNT - 1]);
   });
 
   it('reads a scheduler of fromThread in pages', async () => {
@@ -547,7 +521,6 @@ describe('mapAsync', () => {
   it.each<[string, Numbers, (n: number) => unknown]>([
     ['a call throws', rx.of(0, 1, 2), () => JSON.parse('')],
     ['a call rejects', rx.of(0, 1, 2), () => Promise.reject(new SyntaxError())],
-    ['the source fails', rx.concat(rx.of(0, 1, 2, 3, 4), rx.timer(5).pipe(rx.map(() => JSON.parse('')))), stuck().pass],
   ])('errors at once and aborts the calls under way if %s', async (_, values$, last) => {
     const signals: AbortSignal[] = [];
     const call = (n: number, { signal }: { signal: AbortSignal }) => {

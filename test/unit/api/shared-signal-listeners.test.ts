@@ -9,6 +9,7 @@ import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
 import { openPool } from '../../../src/pool/api/open-pool.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
 
 const patient = inlineWorker(
   (_task: unknown, { signal }) =>
@@ -124,7 +125,7 @@ it('a signal of the process is told to all of them; who is gone by then is not',
     const scheduler = new Observable<number>(() => {
       begun.push(i);
     });
-    const pool$ = workerPool({ scheduler, worker: patient, size: 1 });
+    const pool$ = workerPool({ scheduler, worker: patient, size: 1, ...FAIL_IF_INTERRUPTED });
     drainOnSignals(pool$);
     return new Promise((complete, error) => pool$.subscribe({ complete: () => complete('complete'), error })).catch(
       (error: Error) => error.name,

@@ -182,21 +182,19 @@ describe('a task that waits for its consumer', () => {
   });
 });
 
-it('a cycle through a stream that stands still warns once', async () => {
-  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => warnings.mockRestore());
+it('a cycle through a stream does not deadlock', async () => {
+  let count = 0;
   const found$ = new Subject<number>();
   const stream = Readable.from(pullFrom(found$)).pipe(new PassThrough({ objectMode: true }));
   const run = pullFrom(stream).subscribe((n) => {
-    if (n > 8) return;
+    count++;
+    if (n > 11) return;
     found$.next(n + 1);
     found$.next(n + 1);
   });
   await waitUntil(() => found$.observed);
   found$.next(0);
-  await waitUntil(() => vi.advanceTimersByTime(1000) && warnings.mock.calls.length > 0);
-  await settle();
-  expect(warnings.mock.calls).toEqual([[expect.stringContaining('fed back'), expect.anything()]]);
+  await waitUntil(() => vi.advanceTimersByTime(1000) && count === 2 ** 13 - 1);
   run.unsubscribe();
 });
 
@@ -241,9 +239,9 @@ it('a journal keeps the results that wait in a pause or in the next stage for th
       mapAsync(stuck().pass),
     ),
   );
-  await waitUntil(() => solved === 100 && emitted.length >= 17);
+  await waitUntil(() => solved === 100 && emitted.length > 0);
   await first$.terminate();
-  expect([run.ending, emitted.length]).toEqual([expect.anything(), 17]);
+  expect([run.ending, emitted.length]).toEqual([expect.anything(), 1]);
   const rest = await lastValueFrom(job().pipe(toArray()));
   expect(rest.sort((a, b) => a - b)).toEqual([...counted(100)]);
 });

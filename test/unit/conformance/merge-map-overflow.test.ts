@@ -20,14 +20,14 @@ const aborting = (make: (signal: AbortSignal) => Observable<string>): Observable
 
 describe.each(WAYS)('more than %s can take', (_, solve) => {
   it.each<[string, Overflow | undefined, string, string]>([
-    ['waits: there is room for 256 MiB of them', undefined, '         ---a--b--c--d--(e|)', '^------!'],
+    ['waits: there is no limit by default', undefined, '         ---a--b--c--d--(e|)', '^------!'],
     ['waits: without a limit', { strategy: 'buffer' }, '                 ---a--b--c--d--(e|)', '^------!'],
     ['errors after what was accepted', { strategy: 'error', limit: 1 }, '    ---a--b--(c#)', '(^!)'],
     ['errors with no room at all', { strategy: 'error', limit: 0 }, '        ---a--(b#)', '(^!)'],
-    ['is left out', { strategy: 'drop-newest', limit: 1 }, '                 ---a--b--(c|)', '^------!'],
-    ['is left out, all of it', { strategy: 'drop-newest', limit: 0 }, '      ---a--b|', '^------!'],
-    ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 1 }, '---a--b--(e|)', '^------!'],
-    ['takes the place of the oldest two', { strategy: 'drop-oldest', limit: 2 }, '---a--b--d--(e|)', '^------!'],
+    ['is left out', { strategy: 'drop-newest', limit: 1 }, '                 ---a--b|', '^------!'],
+    ['is left out, all of it', { strategy: 'drop-newest', limit: 0 }, '      ---a---|', '^------!'],
+    ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 1 }, '---a--e|', '^------!'],
+    ['takes the place of the oldest two', { strategy: 'drop-oldest', limit: 2 }, '---a--d--(e|)', '^------!'],
   ])('%s', (_what, overflow, expected, subscribed) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(abcde)|');
@@ -49,8 +49,8 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
 
   it.each<[string, Overflow, string]>([
     ['errors at once, and what was accepted is finished', { strategy: 'error', limit: 3 }, '---a--b--(c#)'],
-    ['is left out', { strategy: 'drop-newest', limit: 3 }, '---a--b--(c|)'],
-    ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 3 }, '---c--d--(e|)'],
+    ['is left out', { strategy: 'drop-newest', limit: 3 }, '---a--b--c--(d|)'],
+    ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 3 }, '---b--c--d--(e|)'],
   ])('from a synchronous source, which is subscribed to before there is credit: %s', (_what, overflow, expected) => {
     marbles(({ expectObservable }) => {
       const result$ = solve(of('a', 'b', 'c', 'd', 'e'), slow, crew, { overflow });

@@ -87,7 +87,7 @@ const SOLVE_DEFAULTS = {
   resultCapacity: 1024,
   resultBytes: 64 * 2 ** 20,
   transferTask: undefined,
-  overflow: { strategy: 'error', bytes: undefined, limit: undefined },
+  overflow: { strategy: undefined, bytes: undefined, limit: undefined },
   signal: undefined,
   total: undefined,
   maxAttempts: 3,
@@ -106,6 +106,7 @@ const SOLVE_DEFAULTS = {
   on: undefined,
   onProgress: undefined,
   onDropped: undefined,
+  onInterrupted: undefined,
   onOutcome: undefined,
   payload: undefined,
 };
@@ -206,6 +207,7 @@ describe('good options', () => {
       on: 'gpu',
       onProgress: () => undefined,
       onDropped: () => undefined,
+      onInterrupted: () => undefined,
       onOutcome: () => undefined,
       payload: () => undefined,
     };
@@ -216,10 +218,6 @@ describe('good options', () => {
   test('a Subject may take the dead letters', () => {
     const deadLetters = new Subject();
     expect(solve({ deadLetters }).deadLetters).toBe(deadLetters);
-  });
-
-  test('an overflow without a strategy is an error', () => {
-    expect(solve({ overflow: { bytes: 5 } }).overflow).toStrictEqual({ strategy: 'error', bytes: 5, limit: undefined });
   });
 
   test('a retry without delay and when is at once and always', () => {
@@ -262,7 +260,7 @@ const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-olde
 const POOL_NAMES =
   'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, policies, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, setupData, serializer, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onOutcome, payload';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onInterrupted, onOutcome, payload';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
+import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
 import { withoutStall } from '../../support/without-stall.js';
 
 const twice = inlineWorker((n: number) => n * 2);
@@ -45,10 +46,11 @@ function* numbers(count: number): Generator<number> {
 
 describe('a pool that is closed while a stream is on', () => {
   const ways: Record<string, (own: Doubles, enough: () => unknown) => Promise<Report>> = {
-    solve: (own, enough) => taken(own.solve(numbers(5_000)), enough),
-    outcomes: (own, enough) => taken(own.outcomes(numbers(5_000)), enough),
+    solve: (own, enough) => taken(own.solve(numbers(5_000), FAIL_IF_INTERRUPTED), enough),
+    outcomes: (own, enough) => taken(own.outcomes(numbers(5_000), FAIL_IF_INTERRUPTED), enough),
     iterate: (own, enough) => read(own.iterate(numbers(5_000)), enough),
-    'solveWith(pool)': (own, enough) => taken(concat(range(1, 100), NEVER).pipe(solveWith(own)), enough),
+    'solveWith(pool)': (own, enough) =>
+      taken(concat(range(1, 100), NEVER).pipe(solveWith(own, FAIL_IF_INTERRUPTED)), enough),
     transform: (own, enough) => {
       const { readable, writable } = own.transform();
       const writer = writable.getWriter();
@@ -99,6 +101,7 @@ describe('a pool that is closed while a stream is on', () => {
     let count = 0;
     const { error } = await taken(
       own.solve(numbers(50), {
+        ...FAIL_IF_INTERRUPTED,
         deadLetters: {
           next() {
             if (++count === 5) void own.close();
@@ -141,7 +144,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
   const close = async (scheduler: Scheduler<number>): Promise<Report> => {
     const own = pool({ size: 1, queueCapacity: 1 });
     own.pause();
-    const ended = withoutStall(() => taken(own.solve(scheduler)));
+    const ended = withoutStall(() => taken(own.solve(scheduler, FAIL_IF_INTERRUPTED)));
     await own.close();
     return ended;
   };
@@ -208,6 +211,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
             yield n;
           }
         })(),
+        FAIL_IF_INTERRUPTED,
       ),
     );
     // The task whose next() closed the pool is still on its way and is not accepted.
@@ -245,7 +249,7 @@ describe('a pool that a signal ends', () => {
     const before = listenersBefore('SIGUSR2');
     drainOnSignals(own, { signals: ['SIGUSR2'] });
     const errors = process.listeners('uncaughtException');
-    const outcomes = taken(own.outcomes([1, 2, 3]));
+    const outcomes = taken(own.outcomes([1, 2, 3], FAIL_IF_INTERRUPTED));
     const { promise: isBegun, resolve } = deferred();
     const look = own.status$.subscribe(({ inFlight }) => inFlight > 0 && begun.length > 0 && resolve(undefined));
     await isBegun;

@@ -204,9 +204,9 @@ describe('overflow', () => {
     return run;
   };
 
-  it('is an error at 256 MiB if nothing is said, at once, and names pullFrom', () => {
+  it('is an error at 256 MiB if the strategy has no limit, at once, and names pullFrom', () => {
     const subject = new Subject<Uint8Array>();
-    const run = record(fromObservable(subject, undefined));
+    const run = record(fromObservable(subject, { strategy: 'error' }));
     const large = new Uint8Array(2 ** 20);
     for (let n = 0; n < 256; n++) subject.next(large);
     expect(run.ending).toBeUndefined();

@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { drainOnSignals, PoolClosedError, type WorkerOf, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
 /** Simulates a queue of jobs that is never empty. */
@@ -17,6 +17,9 @@ const primes$ = workerPool({
   worker,
   queueCapacity: 8,
   stopTimeout: 5_000,
+  onInterrupted({ pulled }) {
+    console.log(`drained: every job that was taken is done: ${pulled === done}`);
+  },
 });
 
 // On SIGTERM: take no new jobs, finish those already taken and stop the workers, all within 20 s.
@@ -36,12 +39,9 @@ primes$.subscribe({
   next: () => {
     done++;
   },
+  complete: () => health.close(),
   error(error) {
     health.close();
-    if (error instanceof PoolClosedError) {
-      console.log(`drained: every job that was taken is done: ${error.pulled === done}`);
-      return;
-    }
     console.error(error);
     process.exitCode = 1;
   },

@@ -69,6 +69,9 @@ export async function runTasks(given: RunArguments): Promise<void> {
     // What workers print must not come between the results.
     logs: 'capture',
     signal: closed.signal,
+    onInterrupted(reason) {
+      throw reason;
+    },
     // As for a result, only a journal waits until a failure is printed.
     deadLetters(letter) {
       commands?.printFailed(letter.error, screen);

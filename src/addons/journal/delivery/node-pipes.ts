@@ -1,5 +1,5 @@
 import { finished, type Readable, type Writable } from 'node:stream';
-import type { Ticket } from '../../../base/contract/pause.js';
+import type { Ticket } from '../../../base/contract/pipeline.js';
 import { Claim, MOST_CARRIED } from '../../../base/interop/claim.js';
 import { UnwrittenResults } from './unwritten-results.js';
 

@@ -1,5 +1,5 @@
 import { Duplex, type Writable } from 'node:stream';
-import type { Ticket } from '../../../base/contract/pause.js';
+import type { Ticket } from '../../../base/contract/pipeline.js';
 import { Claim } from '../../../base/interop/claim.js';
 import type { KeptResults } from '../../../pool/extension.js';
 import { followPipe, pipesOf } from './node-pipes.js';

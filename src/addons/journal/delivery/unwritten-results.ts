@@ -1,5 +1,5 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
-import type { Ticket } from '../../../base/contract/pause.js';
+import type { Ticket } from '../../../base/contract/pipeline.js';
 
 /** The tickets of results that a stream was given, and may not have written yet. */
 export class UnwrittenResults {

@@ -252,7 +252,7 @@ export class DurableRun {
 
 /** Whether the scheduler gives the same tasks when it is started again, as far as that can be seen. */
 const isRepeatable = ({ scheduler, overflow }: CheckedRun): boolean =>
-  (typeof scheduler === 'function' || Symbol.iterator in Object(scheduler)) && !overflow.strategy.startsWith('drop');
+  (typeof scheduler === 'function' || Symbol.iterator in Object(scheduler)) && !overflow.strategy?.startsWith('drop');
 
 function cannotResume({ scheduler, run }: CheckedRun): OptionError {
   const what = 'an array, or a function (from) => … that makes the same tasks again, and overflow must drop none';

@@ -1,4 +1,4 @@
-import type { Ticket } from '../../../base/contract/pause.js';
+import type { Ticket } from '../../../base/contract/pipeline.js';
 import { dropHeld, emitHeld, Held } from '../../../base/interop/held.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
 import type { KeptRun, KeptStream, ResultConsumer } from '../../../pool/extension.js';

@@ -2,7 +2,7 @@ import process from 'node:process';
 import type { JsMsg } from '@nats-io/jetstream';
 import { warn } from '#platform';
 import type { Outcome } from '../../../base/contract/outcome.js';
-import type { Ticket } from '../../../base/contract/pause.js';
+import type { Ticket } from '../../../base/contract/pipeline.js';
 import type { Source, SourceSink, SourceStartOptions, Stage } from '../../../base/contract/source.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { RearguardError } from '../../../base/errors/error-classes.js';

@@ -10,6 +10,8 @@ const ECHO_MS = 100;
 export interface Drainable {
   readonly isOn$: Observable<boolean>;
   observe?(observer: Observer): () => void;
+  /** Returns the number of finished results that wait for their consumer. The time limit restarts while it changes. */
+  readonly unsaved?: (() => number) | undefined;
   drain(signal: string): void;
   /** @param atOnce - whether to end the workers without time for `teardown` */
   terminate(reason: DOMException, atOnce: boolean): void;
@@ -39,6 +41,13 @@ export function drainOn(
   let first: { readonly signal: string; readonly at: number } | undefined;
 
   const terminate = (why: string, atOnce = false): void => pool.terminate(new DOMException(why, 'AbortError'), atOnce);
+  const startDeadline = (signal: string): void => {
+    const before = pool.unsaved?.();
+    deadline = clock.schedule(() => {
+      if (before && pool.unsaved?.() !== before) startDeadline(signal);
+      else terminate(`the pool was not drained within ${within} ms of ${signal}`);
+    }, within);
+  };
   const onSignal = (signal: string): void => {
     if (first) {
       if (signal === first.signal && clock.now() - first.at < ECHO_MS) return;
@@ -46,7 +55,7 @@ export function drainOn(
     }
     first = { signal, at: clock.now() };
     process.exitCode(128 + (process.number(signal) ?? 0));
-    deadline = clock.schedule(() => terminate(`the pool was not drained within ${within} ms of ${signal}`), within);
+    startDeadline(signal);
     pool.drain(signal);
     failures?.end(signal);
   };

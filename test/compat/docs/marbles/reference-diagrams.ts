@@ -159,13 +159,19 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const signal = film.marbles('signal');
     const worker = film.workers(1, { a: 4, b: 6 });
     const givenUp = film.marbles('givenUp');
-    const pool$ = workerPool({ scheduler, worker, ...ONE, queueCapacity: 1 });
+    const pool$ = workerPool({
+      scheduler,
+      worker,
+      ...ONE,
+      queueCapacity: 1,
+      onInterrupted: (reason) => (reason.givenUp as string[]).forEach(givenUp),
+    });
     // The test runner has its own handlers for the usual signals.
     drainOnSignals(pool$, { signals: ['SIGHUP'] });
     onTestFinished(() => {
       process.exitCode = undefined;
     });
-    film.show('pool$', pool$).subscribe({ error: (error) => error.givenUp.forEach(givenUp) });
+    film.show('pool$', pool$).subscribe();
     at(6, () => {
       signal('!');
       process.emit('SIGHUP', 'SIGHUP');

@@ -16,6 +16,8 @@ export const VALUES = 300;
 const PACE = 2;
 const TURNS_PER_COUNT = 100;
 const MAX_TURNS = 20 * VALUES;
+/** Makes each value look large, so that these short pipes reach the limits that apply across a Subject. */
+const CONTENT = new Uint8Array(2 ** 21);
 const FAILURE = new Error('the end of failing$');
 
 export interface Measure {
@@ -62,7 +64,7 @@ class Clock {
 /** Returns the names that the code of a row may use. Sources are paced, or give all their values in no time. */
 function namesFor(isPaced: boolean, clock: Clock, made: WeakRef<object>[]) {
   const make = () => {
-    const value = { id: made.length };
+    const value = { id: made.length, content: CONTENT };
     made.push(new WeakRef(value));
     return value;
   };
@@ -77,7 +79,7 @@ function namesFor(isPaced: boolean, clock: Clock, made: WeakRef<object>[]) {
   }
   // A source stays open until the next count, because operators let go of their values when it ends.
   const open$ = clock.counted$.pipe(take(1), ignoreElements());
-  const a$ = concat(isPaced ? pullFrom(() => paced(PACE)) : pullFrom(values), open$);
+  const a$ = (isPaced ? pullFrom(() => paced(PACE)) : pullFrom(values)).pipe(rxjs.concatWith(open$));
   const slower$ = concat(
     pullFrom(() => paced(1, 4)),
     open$,

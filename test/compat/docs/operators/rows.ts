@@ -116,7 +116,7 @@ export const ROWS: readonly Row[] = [
       'publishLast(), refCount()',
       'multicast(new Subject()), refCount()',
     ],
-    holds: 'one value at most; the slowest subscriber counts',
+    holds: 'one value at most; the slowest subscriber counts, under a soft limit',
   },
   {
     pipes: [
@@ -130,7 +130,7 @@ export const ROWS: readonly Row[] = [
     holds: 'the open groups or windows',
   },
   {
-    pipes: ['delay(5)', 'delayWhen(slow)', 'observeOn(asyncScheduler)', 'share(), delay(5)', 'delay(5), share()'],
+    pipes: ['delay(5)', 'delayWhen(slow)', 'observeOn(asyncScheduler)'],
     holds: 'all values that arrive during the delay',
     instead: ['mapAsync(slow, { concurrency: 10, ordered: true })'],
   },
@@ -150,13 +150,18 @@ export const ROWS: readonly Row[] = [
     instead: ['mapAsync(slow, { concurrency: 10 })'],
   },
   {
+    pipes: ['share(), delay(5)', 'delay(5), share()'],
+    holds: 'the stages cannot see each other, so values wait in the next one',
+    instead: ['share(), mapAsync(slow, { concurrency: 10, ordered: true })'],
+  },
+  {
     pipes: ['concatMap(slow)', 'concatMapTo(slow(0))', 'map(slow), concatAll()'],
-    holds: 'all values that wait for their call',
+    holds: 'a queue under a soft limit',
     instead: ['mapAsync(slow)'],
   },
   {
     pipes: ['mergeMap(slow, 2)', 'mergeMapTo(slow(0), 2)', 'map(slow), mergeAll(2)'],
-    holds: 'all values that wait for their call',
+    holds: 'a queue under a soft limit',
     instead: ['mapAsync(slow, { concurrency: 2 })'],
   },
   {

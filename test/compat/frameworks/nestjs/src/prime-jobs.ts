@@ -4,7 +4,7 @@ import {
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
-import { drainOnSignals, openPool, PoolClosedError, type WorkerOf } from 'rearguard';
+import { drainOnSignals, openPool, type WorkerOf } from 'rearguard';
 
 /** Simulates a queue of jobs that is never empty. */
 async function* jobs() {
@@ -26,14 +26,11 @@ export class PrimeJobs implements OnApplicationBootstrap, OnApplicationShutdown 
     // On SIGTERM: take no new jobs, and finish those already taken within 20 s.
     drainOnSignals(this.pool, { within: 20_000, waiting: 'finish' });
 
-    this.pool.solve(jobs()).subscribe({
-      next: () => this.done++,
-      error: (error) => {
-        if (error instanceof PoolClosedError)
-          this.logger.log(`${error.pulled} jobs taken, ${this.done} done`);
-        else this.logger.error(error);
-      },
-    });
+    this.pool
+      .solve(jobs(), {
+        onInterrupted: ({ pulled }) => this.logger.log(`${pulled} jobs taken, ${this.done} done`),
+      })
+      .subscribe({ next: () => this.done++, error: (error) => this.logger.error(error) });
   }
 
   // Nest must wait here: it ends the process after this hook.

@@ -27,14 +27,13 @@ export const promises = {
       assert.ok(workers.every(({ state }) => state === 'stopped'));
     }),
 
-  'if close cuts a stream short, the stream ends with a PoolClosedError that has its counts': () =>
+  'if close cuts a stream short, onInterrupted receives a PoolClosedError that has its counts': () =>
     withPool({ queueCapacity: 4 }, async (pool) => {
       let results = 0;
-      const error = await errorOf(
-        pool.solve(endless).forEach(() => {
-          if (++results === 5) void pool.close();
-        }),
-      );
+      let error;
+      await pool.solve(endless, { onInterrupted: (reason) => (error = reason) }).forEach(() => {
+        if (++results === 5) void pool.close();
+      });
       assert.ok(error instanceof PoolClosedError);
       assert.deepEqual([error.done, error.pulled, error.failed, error.cancelled], [results, results, 0, 0]);
     }),

@@ -134,8 +134,8 @@ export const promises = {
       const results = all(pool.solve(fast$, { overflow: { strategy: 'drop-oldest', limit: 3 } }));
       for (let n = 0; n < 50; n++) fast$.next(echo(n));
       fast$.complete();
-      assert.deepEqual(await results, [0, 1, 47, 48, 49]);
-      assert.equal((await status(pool)).dropped, 45);
+      assert.deepEqual(await results, [0, 47, 48, 49]);
+      assert.equal((await status(pool)).dropped, 46);
     }),
 
   'fromDemand is asked for as many tasks as there is room for': () =>

@@ -1,0 +1,34 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { drainOnSignals, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { showProgress } from 'rearguard/terminal';
+import { bufferCount } from 'rxjs';
+
+const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+let done = 0;
+let saved = 0;
+
+function* texts() {
+  for (;;) yield 'there is always one more';
+}
+
+async function save(counts: number[]) {
+  await sleep(20);
+  if (saved === 0) console.log('working');
+  saved += counts.length;
+}
+
+pullFrom(texts)
+  .pipe(
+    solveWith(worker, {
+      onStart(pool) {
+        drainOnSignals(pool);
+        showProgress(pool);
+      },
+      onInterrupted(reason) {
+        done = reason.done;
+      },
+    }),
+    bufferCount(500),
+    mapAsync(save),
+  )
+  .subscribe({ complete: () => console.log(`every finished result was saved: ${saved === done}`) });

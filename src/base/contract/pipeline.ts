@@ -1,0 +1,100 @@
+// The protocol between the stages of a pipeline. Stages may come from different copies of the package, so an
+// incompatible change needs new symbols in `pipeline/subscriber-chain.ts`.
+
+/** A request to end streams gracefully, whether or not their schedulers have ended. */
+export interface EarlyEnd {
+  /** What happened, as the beginning of an error message: `the pool was closed`. */
+  readonly why: string;
+  /** The error with which waiting tasks are cancelled. It is also the `cause` of the streams' own error. */
+  readonly cause?: Error;
+  /** Waiting tasks are cancelled instead of finished. */
+  readonly cancelsWaiting?: true;
+  /** The caller requested it or is told elsewhere, so unread input alone deserves no warning or error. */
+  readonly isWanted?: true;
+}
+
+/** A graceful shutdown on its way upstream. */
+export interface StopRequest {
+  readonly early: EarlyEnd;
+  /** Milliseconds to wait for a source that does not respond. */
+  readonly timeout: number;
+  /** The shared sources of sibling branches. A branch that knows no source of its own may be fed by one of them. */
+  readonly shared: readonly Connection[];
+}
+
+/** The source of a stage, with everything that is upstream of it. */
+export interface Supplier {
+  /** It drops values instead of waiting, so downstream stages should not queue them either. */
+  readonly isLossy: boolean;
+  /** The upstream stages that feed it through a Subject, nearest first. */
+  readonly sharedSources: readonly Connection[];
+  /** Stops the head of the pipeline. Values in flight are still emitted, followed by completion. May be called again. */
+  stopHead(request: StopRequest): void;
+  /** Whether `stopHead` has cut the input short. Final once it has completed. */
+  readonly hasUnreadInput: boolean;
+}
+
+/** Everything upstream of a stage whose source is an Observable. */
+export interface UpstreamHandle extends Supplier {
+  /** Calls `ended` once the Observable has ended or was unsubscribed from. */
+  onEnd(ended: () => void): void;
+}
+
+/** The output of a stage, as downstream stages see it. */
+export interface Producer {
+  /** Where the stage gets its values from. */
+  readonly supplier: Supplier | undefined;
+  /** The stages that its subscribers lead to without crossing a Subject. */
+  readonly inlets: readonly Receiver[];
+  /** One for each of its subscribers. */
+  readonly connections: readonly Connection[];
+  /** Set once the stage was terminated or aborted. Downstream stages then cancel their work instead of finishing it. */
+  readonly cancellation: { readonly reason: unknown } | undefined;
+  /** It emits nothing until every `owner` that has paused it has resumed it. */
+  pause(owner: object): void;
+  resume(owner: object): void;
+  /** Calls `work` when the values that are being emitted together have all been emitted. */
+  afterBatch(work: () => void): void;
+  /** Set by a journal. Returns one ticket for the value that is being emitted and the `earlier` ones. */
+  hold?: ((earlier: Ticket | undefined) => Ticket | undefined) | undefined;
+}
+
+/** The public members of an RxJS subscriber that stages use. */
+export interface Link {
+  readonly closed: boolean;
+  add(teardown: () => void): void;
+  error(error: unknown): void;
+  complete(): void;
+}
+
+/** One subscription to a producer. */
+export interface Connection {
+  readonly producer: Producer;
+  readonly subscriber: Link;
+  /** That subscriber and those of the following operators, up to the next stage, a Subject or the final observer. */
+  readonly chain: readonly Link[];
+  /** The stage at the end of the chain, if there is one. */
+  readonly inlet: Receiver | undefined;
+}
+
+/** The input of a stage, as upstream stages see it. */
+export interface Receiver {
+  /** The output of the same stage. */
+  readonly outlet: Producer | undefined;
+  /** Called when a producer has found it at the end of a chain. */
+  connected(connection: Connection): void;
+  /** Called after such a producer has emitted a value, which an operator may have delayed or discarded. */
+  emitted(connection: Connection): void;
+  /** Whether its stage takes tickets. */
+  readonly holds?: boolean | undefined;
+  /** The ticket of the values that were emitted for it since the last one arrived. */
+  carried?: Ticket | undefined;
+}
+
+/** Goes with a result of a journal from stage to stage. The result is taken when all its holders are done with it. */
+export interface Ticket {
+  /** Each holder calls this once: when it is done with the value, or when it drops it. */
+  release(isDone: boolean): void;
+  /** Runs `emit`, which emits something that is made of the value. The stages that get it hold the ticket too. */
+  passOn(outlet: Producer, emit: () => void): void;
+}

@@ -1,0 +1,45 @@
+import { BehaviorSubject } from 'rxjs';
+import type { Link } from '../base/contract/pipeline.js';
+import { mergeMapLimits } from './merge-map-limit.js';
+import { finishingIn, pipelineFrom } from './subscriber-chain.js';
+
+/** The pipelines that are still processing results of a pool, although their stream of results has ended. */
+export class Downstream {
+  readonly isBusy$: BehaviorSubject<boolean> = new BehaviorSubject(false);
+  private readonly pipelines = new Set<readonly Link[]>();
+
+  /** Number of values in the queues of their `concatMap` and `mergeMap` operators. */
+  get queued(): number {
+    return [...this.pipelines]
+      .flatMap((each) => mergeMapLimits(each, false))
+      .reduce((sum, { buffer }) => sum + buffer.size(), 0);
+  }
+
+  /** Runs `end`, which completes or errors the subscribers, and follows that notification down their pipelines. */
+  follow(subscribers: readonly Link[], end: () => void): void {
+    const pipelines = subscribers.map(pipelineFrom).filter(({ length }) => length > 1);
+    for (const pipeline of pipelines) this.pipelines.add(pipeline);
+    this.report();
+    end();
+    for (const pipeline of pipelines) this.check(pipeline);
+  }
+
+  /** Errors the pipelines at the operator that is still working. */
+  cancel(reason: unknown): void {
+    for (const pipeline of [...this.pipelines]) {
+      // A later stage would finish its own values before it forwards the error, so it is cancelled in turn.
+      for (let left = pipeline.length; left > 0; left--) finishingIn(pipeline)?.output.error(reason);
+    }
+  }
+
+  private check(pipeline: readonly Link[]): void {
+    const finishing = finishingIn(pipeline);
+    if (finishing) return finishing.output.add(() => this.check(pipeline));
+    this.pipelines.delete(pipeline);
+    this.report();
+  }
+
+  private report(): void {
+    this.isBusy$.next(this.pipelines.size > 0);
+  }
+}

@@ -1,0 +1,152 @@
+import { isObservable } from 'rxjs';
+import type { Connection, Producer, Receiver, Ticket } from '../base/contract/pipeline.js';
+import type { Stage } from '../base/contract/source.js';
+import { Held } from '../base/interop/held.js';
+import { ownValue } from '../base/serialization/clone-fault.js';
+import { MIB, PausedProducers, SOFT_LIMIT_BYTES, SoftLimit } from './backpressure.js';
+import { emittingProducer } from './call-stack.js';
+import { Upstream } from './upstream.js';
+
+const HIGH_WATER_MARK = 16;
+const SOFT_LIMIT = 1024;
+const STALLED = {
+  code: 'REARGUARD_SUBJECT_BUFFERING',
+  message:
+    'a stage that is fed through a Subject, as with share or groupBy, has stopped taking values. Its ' +
+    'upstream was resumed to avoid a deadlock, so more values are buffered in memory. For strict backpressure, ' +
+    'connect the stages without a Subject. To cap the buffer, set the overflow option.',
+};
+
+/** The buffer in which values wait for a stage. */
+export interface InputBuffer {
+  /** Number of values that the stage could take now. Negative if values are waiting. */
+  readonly missing: number;
+  /** Number of values that it has accepted so far. */
+  readonly received: number;
+  /** Its overflow strategy drops values. */
+  readonly isDropping: boolean;
+  /** How full it is, relative to a number of values and of bytes, or to its own limits if those are lower. */
+  load(count: number, bytes: number): number;
+}
+
+/**
+ * The input of a stage. It decides which upstream producers to pause:
+ *
+ * - A producer that feeds only this stage, and whose value has just arrived, is paused as soon as the stage has no
+ *   capacity. Nothing is read ahead.
+ * - If an operator such as `delay` emits its values later, the source of the pipe is paused at a high-water mark.
+ * - Any other producer may have consumers that this stage is waiting for, so it gets a `SoftLimit`.
+ */
+export class Inlet implements Receiver {
+  readonly holds: boolean | undefined;
+  readonly outlet: Producer | undefined;
+  readonly upstream: Upstream;
+  carried: Ticket | undefined;
+  private readonly buffer: InputBuffer;
+  private readonly awaitingCapacity = new PausedProducers();
+  private readonly aboveHighWaterMark = new PausedProducers();
+  private softLimit: SoftLimit | undefined;
+  /** The share of the soft limit that each producer has added. One that adds little is not held up by the others. */
+  private contributions: WeakMap<Producer, number> | undefined;
+  private highWaterMark: number | undefined;
+  /** Its values are Observables, such as groups or windows, which need later values of the same producer. */
+  private isHigherOrder: boolean | undefined;
+  private canPause: boolean;
+
+  constructor(buffer: InputBuffer, stage: Pick<Stage, 'outlet' | 'holds'> | undefined) {
+    this.buffer = buffer;
+    this.holds = stage?.holds;
+    this.outlet = stage?.outlet;
+    this.canPause = !buffer.isDropping;
+    this.upstream = new Upstream(this.outlet, buffer.isDropping);
+  }
+
+  connected(connection: Connection): void {
+    this.upstream.add(connection);
+  }
+
+  /** Called when a value has arrived, and the stage has taken it if it could. */
+  arrived(value: unknown): void {
+    this.isHigherOrder ??= containsObservable(value);
+    const producer = emittingProducer();
+    this.upstream.arrivedFrom(producer);
+    if (!producer || !this.canPause || this.buffer.missing > 0) return;
+    if (this.isSoleConsumerOf(producer)) this.awaitingCapacity.add(producer, this.buffer.received);
+    else if (!producer.inlets.includes(this)) this.limitSoftly(producer);
+  }
+
+  emitted(connection: Connection): void {
+    if (!this.canPause || this.buffer.missing >= 0) return;
+    const { producer } = connection;
+    this.highWaterMark ??= this.upstream.isLossy ? 1 : HIGH_WATER_MARK;
+    if (!this.isSoleConsumerOf(producer) || !this.upstream.isSource(connection)) this.limitSoftly(producer);
+    else if (this.isAboveHighWaterMark) this.aboveHighWaterMark.add(producer, this.buffer.received);
+  }
+
+  /** Called when the stage has asked for more values. */
+  requested(): void {
+    // A producer waits only for its own values, so a merged source that cannot be paused does not starve it.
+    const requested = this.buffer.received + this.buffer.missing;
+    this.aboveHighWaterMark.resume(this.isAboveHighWaterMark ? requested : Infinity);
+    if (this.softLimit?.canResume) this.softLimit.resume();
+    this.awaitingCapacity.resume(requested);
+  }
+
+  /** Called when no more values are accepted. */
+  release(): void {
+    this.canPause = false;
+    this.aboveHighWaterMark.resume();
+    this.softLimit?.resume();
+    this.awaitingCapacity.resume();
+  }
+
+  /** Returns a value that arrives, as `Held` if it has a ticket. */
+  hold(value: unknown): unknown {
+    const ticket = this.holds && (emittingProducer()?.hold?.(this.carried) ?? this.carried);
+    this.carried = undefined;
+    return ticket ? new Held(value, ticket) : value;
+  }
+
+  /** No value will arrive any more. If the source is complete, what it has kept back was filtered out. */
+  settle(isComplete: boolean): void {
+    const { carried } = this;
+    this.carried = undefined;
+    carried?.release(isComplete);
+  }
+
+  private get isAboveHighWaterMark(): boolean {
+    return this.buffer.load(this.highWaterMark ?? HIGH_WATER_MARK, MIB) >= 1;
+  }
+
+  private isSoleConsumerOf({ connections }: Producer): boolean {
+    return connections.length === 1 && connections[0]?.inlet === this && !this.isHigherOrder;
+  }
+
+  private limitSoftly(producer: Producer): void {
+    // In a feedback loop, the buffer can only shrink if the producer continues.
+    if (leadsTo(this, producer)) return;
+    const size = () => -this.buffer.missing;
+    const load = () => this.buffer.load(SOFT_LIMIT, SOFT_LIMIT_BYTES);
+    this.contributions ??= new WeakMap();
+    const contribution = (this.contributions.get(producer) ?? 0) + load() / Math.max(1, size());
+    this.contributions.set(producer, contribution);
+    if (contribution < 1 / 2) return;
+    this.softLimit ??= new SoftLimit({ size, load }, STALLED);
+    this.softLimit.apply(producer);
+  }
+}
+
+const leadsTo = ({ outlet }: Receiver, producer: Producer): boolean =>
+  outlet !== undefined && (outlet === producer || outlet.inlets.some((inlet) => leadsTo(inlet, producer)));
+
+/** Whether a value is an Observable, or a record or pair that has one, such as `{ key, group$ }`. Calls no getters. */
+function containsObservable(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return false;
+  try {
+    const keys = Array.isArray(value) ? ['0', '1'] : Object.keys(value);
+    return isObservable(value) || keys.some((key) => isObservable(ownValue(value, key)));
+  } catch {
+    // A proxy may reject being inspected.
+    return false;
+  }
+}

@@ -1,0 +1,93 @@
+// Stages find each other by following the chain of subscribers that RxJS builds between them.
+import type { Connection, Link, Receiver } from '../base/contract/pipeline.js';
+import { downstreamOf, innersOf, isInner, upstreamOf } from '../base/interop/rxjs-internals.js';
+
+const INLET = Symbol.for('rearguard.inlet');
+const CONNECTION = Symbol.for('rearguard.connection');
+const ORIGIN = Symbol.for('rearguard.origin');
+
+/** Identifies the Observable of a stage. It holds those of its open connections that lead to no stage directly. */
+export type Origin = Set<Connection>;
+
+interface Tagged {
+  [INLET]?: Receiver;
+  [CONNECTION]?: Connection;
+  [ORIGIN]?: Origin | undefined;
+}
+
+/** Returns the stage that a subscriber belongs to, if any. */
+export const inletOf = (subscriber: Link): Receiver | undefined => (subscriber as Tagged)[INLET];
+
+export function setInlet(subscriber: Link, inlet: Receiver): void {
+  (subscriber as Tagged)[INLET] = inlet;
+}
+
+/** If a stage emits to this subscriber, returns their connection. */
+export const connectionOf = (subscriber: Link): Connection | undefined => (subscriber as Tagged)[CONNECTION];
+
+export function setConnection(connection: Connection): void {
+  (connection.subscriber as Tagged)[CONNECTION] = connection;
+}
+
+/**
+ * For `stage$.pipe(…)` and for the subscriber of `stage$`, returns the same origin. That tells the source of a pipe from
+ * its side inputs, such as the notifier of `takeUntil`.
+ */
+export const originOf = (target: object): Origin | undefined => (target as Tagged)[ORIGIN];
+
+/** The first origin counts, because one stage may delegate to another. */
+export function setOrigin(target: object, origin: Origin | undefined): void {
+  (target as Tagged)[ORIGIN] ??= origin;
+}
+
+/** Returns a subscriber and those downstream of it, up to the next stage, a Subject or the final observer. */
+export function chainFrom(subscriber: Link): Link[] {
+  const next = inletOf(subscriber) ? undefined : downstreamOf(subscriber);
+  return next ? [subscriber, ...chainFrom(next)] : [subscriber];
+}
+
+/** Like `chainFrom`, but continues through later stages. */
+export function pipelineFrom(subscriber: Link): Link[] {
+  const chain = chainFrom(subscriber);
+  const next = inletOf(chain.at(-1) as Link)?.outlet?.connections[0]?.subscriber;
+  return next ? [...chain, ...pipelineFrom(next)] : chain;
+}
+
+/** Returns the last subscriber of `pipelineFrom`. Subscribers with the same one belong to the same subscription. */
+export const sinkOf = (subscriber: Link): Link => pipelineFrom(subscriber).at(-1) as Link;
+
+/** Returns the first subscriber of each chain that ends in this one. */
+export function headsOf(subscriber: Link): Link[] {
+  const upstream = upstreamOf(subscriber);
+  return upstream.length > 0 ? upstream.flatMap(headsOf) : [subscriber];
+}
+
+/** If a subscriber belongs to an inner Observable of `mergeMap`, returns that operator's open source subscriber. */
+export function outerOf(subscriber: Link): Link | undefined {
+  const pipeline = pipelineFrom(subscriber);
+  for (const [at, output] of pipeline.slice(1).entries()) {
+    // The notifier of a following `takeUntil` has the same destination, but has subscribed earlier.
+    const outer = isInner(pipeline[at] as Link) && upstreamOf(output).findLast((each) => !isInner(each));
+    if (outer) return outer;
+  }
+  return undefined;
+}
+
+/** Whether a chain passes through operators inside a `mergeMap`, as `reduce` is in `mergeMap(() => rows$.pipe(reduce(…)))`. */
+export const hasInnerOperators = (chain: readonly Link[]): boolean => chain.slice(1).some(isInner);
+
+/** An operator whose source has ended, but which still works on values that it accepted. */
+export interface FinishingOperator {
+  readonly output: Link;
+  /** Its open inner subscribers. Empty for a stage. */
+  readonly inners: readonly Link[];
+}
+
+/** Returns the stage, `concatMap` or `mergeMap` at which completion is waiting on its way down a chain, if any. */
+export function finishingIn(chain: readonly Link[]): FinishingOperator | undefined {
+  const at = chain.findIndex(({ closed }) => !closed);
+  const [input, output] = [chain[at - 1], chain[at]];
+  if (!input || !output) return undefined;
+  const inners = innersOf(input, output);
+  return inners.length > 0 || inletOf(input) ? { output, inners } : undefined;
+}
