@@ -1,7 +1,19 @@
 import { BehaviorSubject } from 'rxjs';
 import type { Link } from '../base/contract/pipeline.js';
 import { mergeMapLimits } from './merge-map-limit.js';
-import { finishingIn, pipelineFrom } from './subscriber-chain.js';
+import { branchesOf, finishingIn, pipelineFrom } from './subscriber-chain.js';
+
+/** Returns the pipelines of these subscribers, and those that continue them behind `share`. */
+function withBranches(subscribers: readonly Link[]): Link[][] {
+  const heads = new Set(subscribers);
+  const pipelines: Link[][] = [];
+  for (const head of heads) {
+    const pipeline = pipelineFrom(head);
+    pipelines.push(pipeline);
+    for (const branch of pipeline.flatMap(branchesOf)) heads.add(branch);
+  }
+  return pipelines;
+}
 
 /** The pipelines that are still processing results of a pool, although their stream of results has ended. */
 export class Downstream {
@@ -17,7 +29,7 @@ export class Downstream {
 
   /** Runs `end`, which completes or errors the subscribers, and follows that notification down their pipelines. */
   follow(subscribers: readonly Link[], end: () => void): void {
-    const pipelines = subscribers.map(pipelineFrom).filter(({ length }) => length > 1);
+    const pipelines = withBranches(subscribers).filter(({ length }) => length > 1);
     for (const pipeline of pipelines) this.pipelines.add(pipeline);
     this.report();
     end();

@@ -39,6 +39,7 @@ export interface InputBuffer {
  */
 export class Inlet implements Receiver {
   readonly holds: boolean | undefined;
+  readonly isCall: boolean | undefined;
   readonly outlet: Producer | undefined;
   readonly upstream: Upstream;
   carried: Ticket | undefined;
@@ -53,9 +54,10 @@ export class Inlet implements Receiver {
   private isHigherOrder: boolean | undefined;
   private canPause: boolean;
 
-  constructor(buffer: InputBuffer, stage: Pick<Stage, 'outlet' | 'holds'> | undefined) {
+  constructor(buffer: InputBuffer, stage: Pick<Stage, 'outlet' | 'holds' | 'isCall'> | undefined) {
     this.buffer = buffer;
     this.holds = stage?.holds;
+    this.isCall = stage?.isCall;
     this.outlet = stage?.outlet;
     this.canPause = !buffer.isDropping;
     this.upstream = new Upstream(this.outlet, buffer.isDropping);

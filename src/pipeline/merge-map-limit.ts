@@ -1,7 +1,9 @@
 import { asapScheduler } from 'rxjs';
-import type { Link } from '../base/contract/pipeline.js';
-import { innersOf, observeInners } from '../base/interop/rxjs-internals.js';
+import type { Connection, Link } from '../base/contract/pipeline.js';
+import { latestInnersOf, observeInners } from '../base/interop/rxjs-internals.js';
 import { bufferedBytes, SOFT_LIMIT_BYTES, SoftLimit } from './backpressure.js';
+import { emittingProducer } from './call-stack.js';
+import { branchesOf, chainFrom, headsOf } from './subscriber-chain.js';
 
 const LIMIT: unique symbol = Symbol('queue limit');
 const MAX_QUEUED = 64;
@@ -16,10 +18,16 @@ const STALLED = {
 export function mergeMapLimits(chain: readonly (Link & { [LIMIT]?: SoftLimit })[], isLossy: boolean): SoftLimit[] {
   return chain.flatMap((input, at) => {
     const output = chain[at + 1];
-    if (output && !input[LIMIT] && innersOf(input, output).length > 0)
+    if (output && !input[LIMIT] && latestInnersOf(input, output).length > 0)
       input[LIMIT] = limitQueue(input, output, isLossy ? 1 : MAX_QUEUED);
     return input[LIMIT] ?? [];
   });
+}
+
+/** Limits such queues behind `share` and in the groups of `groupBy`. They pause the producers whose values arrive. */
+export function limitBranches({ subscriber, chain }: Connection, isLossy: boolean): void {
+  const groups = chain.slice(1).flatMap((output, at) => latestInnersOf(chain[at] as Link, output));
+  for (const head of [...branchesOf(subscriber), ...groups.flatMap(headsOf)]) mergeMapLimits(chainFrom(head), isLossy);
 }
 
 /** The queue is hidden in a closure. Its length is the number of values received minus the inner subscriptions made. */
@@ -34,6 +42,8 @@ function limitQueue(input: Link, output: Link, maxQueued: number): SoftLimit {
     received(value) {
       // The first value may start at once, so an operator without a concurrency limit never pays for an estimate.
       if (size++ > 0) bytes += bufferedBytes(value);
+      const producer = emittingProducer();
+      if (producer) limit.apply(producer);
     },
     subscribed() {
       // Values that were queued before the operator was recognized have not been counted.

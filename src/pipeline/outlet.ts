@@ -4,7 +4,7 @@ import type { Connection, Link, Producer, Receiver, Supplier } from '../base/con
 import { hasInternals } from '../base/interop/rxjs-internals.js';
 import type { SoftLimit } from './backpressure.js';
 import { emitAs, reportConnection } from './call-stack.js';
-import { mergeMapLimits } from './merge-map-limit.js';
+import { limitBranches, mergeMapLimits } from './merge-map-limit.js';
 import { chainFrom, inletOf, originOf, setConnection } from './subscriber-chain.js';
 
 /** An outlet looks for a busy `concatMap` after 2, 4, 8, … values, and at least this often. */
@@ -49,8 +49,8 @@ export class Outlet implements Producer {
     subscriber.add(() => this.setConnections(this.connections.filter((each) => each !== connection)));
     if (connection.inlet) return connection.inlet.connected(connection);
     const origin = originOf(subscriber);
-    origin?.add(connection);
-    subscriber.add(() => origin?.delete(connection));
+    origin?.connections.add(connection);
+    subscriber.add(() => origin?.connections.delete(connection));
     reportConnection(connection);
   }
 
@@ -95,7 +95,9 @@ export class Outlet implements Producer {
   }
 
   private findLimits(): void {
-    this.limits = this.connections.flatMap(({ chain }) => mergeMapLimits(chain, this.supplier?.isLossy === true));
+    const isLossy = this.supplier?.isLossy === true;
+    this.limits = this.connections.flatMap(({ chain }) => mergeMapLimits(chain, isLossy));
+    for (const connection of this.connections) limitBranches(connection, isLossy);
   }
 
   private setConnections(connections: readonly Connection[]): void {

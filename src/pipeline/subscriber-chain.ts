@@ -6,8 +6,13 @@ const INLET = Symbol.for('rearguard.inlet');
 const CONNECTION = Symbol.for('rearguard.connection');
 const ORIGIN = Symbol.for('rearguard.origin');
 
-/** Identifies the Observable of a stage. It holds those of its open connections that lead to no stage directly. */
-export type Origin = Set<Connection>;
+/** Identifies the Observable of a stage, and records both sides of a `share` that is piped from it. */
+export interface Origin {
+  /** Its open connections that lead to no stage directly. */
+  readonly connections: Set<Connection>;
+  /** The open subscribers that receive its values from a Subject. */
+  readonly branches: Set<Link>;
+}
 
 interface Tagged {
   [INLET]?: Receiver;
@@ -51,6 +56,19 @@ export function pipelineFrom(subscriber: Link): Link[] {
   const chain = chainFrom(subscriber);
   const next = inletOf(chain.at(-1) as Link)?.outlet?.connections[0]?.subscriber;
   return next ? [...chain, ...pipelineFrom(next)] : chain;
+}
+
+/** If a stage emits to this subscriber, returns the subscribers on the other side of a following `share`. */
+export function branchesOf(subscriber: Link): Link[] {
+  const connection = connectionOf(subscriber);
+  return connection && !connection.inlet ? [...(originOf(subscriber)?.branches ?? [])] : [];
+}
+
+/** Call it when a subscriber has subscribed to a pipe. If no chain leads to it, then a Subject feeds it. */
+export function recordBranch(origin: Origin | undefined, subscriber: Link): void {
+  if (!origin || connectionOf(subscriber) || upstreamOf(subscriber).length > 0) return;
+  origin.branches.add(subscriber);
+  subscriber.add(() => origin.branches.delete(subscriber));
 }
 
 /** Returns the last subscriber of `pipelineFrom`. Subscribers with the same one belong to the same subscription. */

@@ -15,7 +15,6 @@ import {
 
 /** The subscription of a stage to its source Observable, and the stages that are known to feed it. */
 export class Upstream implements UpstreamHandle, UpstreamGraph {
-  /** Whether any stage has ever fed it. */
   hasStages = false;
   initialChains: UpstreamGraph['initialChains'] = [];
   private readonly isDropping: boolean;
@@ -136,6 +135,6 @@ export class Upstream implements UpstreamHandle, UpstreamGraph {
     const outer = own && outerOf(own);
     const enclosing = outer ? headsOf(outer).flatMap((head) => connectionOf(head) ?? []) : [];
     if (enclosing.length > 0) return enclosing;
-    return this.origin?.size === 1 ? [...this.origin] : shared;
+    return this.origin?.connections.size === 1 ? [...this.origin.connections] : shared;
   }
 }

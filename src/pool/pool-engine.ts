@@ -180,6 +180,10 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     return this.stages.dispatcher.state.totals.queued;
   }
 
+  get closing(): EarlyEnd | undefined {
+    return this.shutdown.cancelled ? undefined : this.shutdown.early;
+  }
+
   get unconsumed(): number {
     return this.feeds.unconsumed;
   }

@@ -151,6 +151,8 @@ export interface PoolCore {
   call(task: unknown, call: Call): void;
   /** Number of tasks that wait for a worker. */
   readonly queued: number;
+  /** Set from the start of a graceful shutdown, unless the pool has failed or was terminated. */
+  readonly closing: EarlyEnd | undefined;
   /** Number of results that wait for their consumer. */
   readonly unconsumed: number;
   /** Number of workers that have not stopped. */

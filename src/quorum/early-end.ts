@@ -42,5 +42,8 @@ export function incompleteError(
   );
 }
 
+export const interruptionWarning = ({ message }: PoolClosedError): string =>
+  `${message}. To handle this, set the onInterrupted option.`;
+
 const formatCount = (count: number): string => count.toLocaleString('en-US');
 const formatTasks = (count: number): string => `${formatCount(count)} ${count === 1 ? 'task' : 'tasks'}`;

@@ -49,6 +49,11 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
     this.observer = observer;
   }
 
+  /** The emitter of `pullFrom` supplies its outlet alone, while calls share theirs. */
+  get isCall(): boolean {
+    return this.outlet.supplier !== this;
+  }
+
   get isLossy(): boolean {
     return this.source?.upstream?.isLossy ?? false;
   }

@@ -26,6 +26,8 @@ export interface StopRequest {
 export interface Supplier {
   /** It drops values instead of waiting, so downstream stages should not queue them either. */
   readonly isLossy: boolean;
+  /** For a source that is an Observable: whether any stage has ever fed it. */
+  readonly hasStages?: boolean;
   /** The upstream stages that feed it through a Subject, nearest first. */
   readonly sharedSources: readonly Connection[];
   /** Stops the head of the pipeline. Values in flight are still emitted, followed by completion. May be called again. */
@@ -85,6 +87,8 @@ export interface Receiver {
   connected(connection: Connection): void;
   /** Called after such a producer has emitted a value, which an operator may have delayed or discarded. */
   emitted(connection: Connection): void;
+  /** It receives the results of one call of `mapAsync`. */
+  readonly isCall: boolean | undefined;
   /** Whether its stage takes tickets. */
   readonly holds?: boolean | undefined;
   /** The ticket of the values that were emitted for it since the last one arrived. */

@@ -93,6 +93,8 @@ export interface Stage {
   readonly outlet?: Producer | undefined;
   /** Number of values that it can start at once. So many are not dropped while it has yet to make its first request. */
   readonly slots?: number;
+  /** It emits the results of one call of `mapAsync`. */
+  readonly isCall?: boolean;
   /** It takes values that are `Held`, and releases their tickets. */
   readonly holds?: boolean;
   /** Values that an earlier stage emits together should be delivered together. */

@@ -53,6 +53,10 @@ export const isInner = (subscriber: Link): boolean => String(internals(subscribe
 export const innersOf = (input: Link, output: Link): Link[] =>
   isInner(input) ? [] : upstreamOf(output).filter(isInner);
 
+/** Like `innersOf`, but looks only at the latest few, because a `mergeMap` without a limit may have very many. */
+export const latestInnersOf = (input: Link, output: Link): Link[] =>
+  isInner(input) ? [] : teardownsOf(output).slice(-32).filter(isInner);
+
 /** Reports when such an operator has received a value, and when it subscribes to an inner Observable. */
 export function observeInners(
   input: Link,

@@ -73,7 +73,7 @@ type Waiting = 'cancel' | 'finish';
  * **Lifetime** Signals are handled only while there is something to drain, and have their usual effect at all other
  * times. A `Pool` handles them until it has stopped. A `WorkerPool` handles them during each run, from before the first
  * task is pulled until all workers have stopped. Both keep handling them while a downstream stage, `concatMap` or
- * `mergeMap` works on their last results, unless a Subject such as that of `share` lies in between.
+ * `mergeMap` works on their last results.
  * A run that starts after a signal is not drained by it.
  *
  * With `whenLeft: 'keep'`, a `natsPool` leaves the rest of its run to the next controller. In browsers, which have no

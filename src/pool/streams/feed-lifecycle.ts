@@ -10,7 +10,7 @@ import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { PoolClosedError, StreamCounts } from '../../base/errors/error-classes.js';
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
-import { type EarlyEnd, incompleteError } from '../../quorum/early-end.js';
+import { type EarlyEnd, incompleteError, interruptionWarning } from '../../quorum/early-end.js';
 import type { PoolMembership } from '../../quorum/pool-members.js';
 import type { MemberHandle } from '../../quorum/quorum-members.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
@@ -476,7 +476,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     }
     if (this.earlyEnd?.isWanted && error.cancelled === 0) return undefined;
     if (!completesEarly) return { error, isOrderly: true };
-    if (!onInterrupted) warn(`${error.message}. To handle this, set the onInterrupted option.`);
+    if (!onInterrupted) warn(interruptionWarning(error));
     return undefined;
   }
 

@@ -1,6 +1,6 @@
 import { Observable, type Operator, type Subscriber, type TeardownLogic } from 'rxjs';
 import { dropHeld } from '../../base/interop/held.js';
-import { type Origin, originOf, setOrigin } from '../../pipeline/subscriber-chain.js';
+import { type Origin, originOf, recordBranch, setOrigin } from '../../pipeline/subscriber-chain.js';
 import { fromObservable } from '../../scheduler/adapters/from-observable.js';
 import { ResultIterator } from './result-iterator.js';
 
@@ -28,7 +28,7 @@ import { ResultIterator } from './result-iterator.js';
 export class PausableObservable<T> extends Observable<T> implements AsyncIterable<T> {
   /** @internal */
   constructor(subscribe: (subscriber: Subscriber<T>) => TeardownLogic) {
-    const origin: Origin = new Set();
+    const origin: Origin = { connections: new Set(), branches: new Set() };
     super((subscriber) => {
       setOrigin(subscriber, origin);
       return subscribe(subscriber);
@@ -49,8 +49,16 @@ export class PausableObservable<T> extends Observable<T> implements AsyncIterabl
 
   /** @internal The operators of RxJS make their result with this. */
   override lift<R>(operator?: Operator<T, R>): Observable<R> {
-    const lifted$ = Object.setPrototypeOf(super.lift(operator), PausableObservable.prototype);
-    setOrigin(lifted$, originOf(this));
+    const origin = originOf(this);
+    const recording: Operator<T, R> | undefined = operator && {
+      call(subscriber, source$) {
+        const teardown = operator.call(subscriber, source$);
+        recordBranch(origin, subscriber);
+        return teardown;
+      },
+    };
+    const lifted$ = Object.setPrototypeOf(super.lift(recording), PausableObservable.prototype);
+    setOrigin(lifted$, origin);
     return lifted$;
   }
 }

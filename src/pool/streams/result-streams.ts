@@ -1,10 +1,14 @@
-import type { Subscriber } from 'rxjs';
-import { captureContext } from '#platform';
+import { isObservable, type Subscriber } from 'rxjs';
+import { captureContext, warn } from '#platform';
 import type { Outcome } from '../../base/contract/outcome.js';
 import type { SolveOptions } from '../../base/contract/pool-options.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
+import { PoolClosedError } from '../../base/errors/error-classes.js';
 import { Downstream } from '../../pipeline/downstream.js';
+import { EnclosingPipelines } from '../../pipeline/enclosing-pipelines.js';
 import { Outlet } from '../../pipeline/outlet.js';
+import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import { interruptionWarning } from '../../quorum/early-end.js';
 import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } from '../options/check-options.js';
 import { mapOptions } from '../options/routing-option-rules.js';
 import { type CrewLimits, fitToWindows } from '../options/window-option-rules.js';
@@ -51,13 +55,34 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
   const of = <T, R>(scheduler: Scheduler<T>, options: CheckedSolveOptions<T, R>): Request =>
     streamOf(scheduler, options, pool);
   const downstream = new Downstream();
-  const observable = <V>(core: PoolCore, wanted: Wanted, request: Request): PausableObservable<V> =>
-    stream(core, wanted, (to) => ({ ...request(to), completesEarly: true }), downstream);
+  const enclosing = new EnclosingPipelines();
+  const observable = <T, R, V>(
+    core: PoolCore,
+    wanted: Wanted,
+    scheduler: Scheduler<T>,
+    options: CheckedSolveOptions<T, R>,
+  ): PausableObservable<V> => {
+    const request = of(scheduler, options);
+    const results$ = stream<V>(core, wanted, (to) => ({ ...request(to), completesEarly: true }), downstream);
+    return new PausableObservable((subscriber) => {
+      const { closing } = core;
+      if (closing) {
+        const stop = {
+          early: { ...closing, isWanted: true },
+          timeout: DEFAULT_PATIENCE.stopTimeout,
+          shared: [],
+        } as const;
+        const report = (isFirst: boolean) => reportUnstarted(closing.why, scheduler, options.onInterrupted, isFirst);
+        if (enclosing.interrupt(subscriber, stop, report)) return undefined;
+      } else enclosing.accepted(subscriber);
+      return results$.subscribe(subscriber);
+    });
+  };
   return {
     downstream,
-    values: (core, scheduler, options) => observable(core, 'values', of(scheduler, checked(options))),
+    values: (core, scheduler, options) => observable(core, 'values', scheduler, checked(options)),
     outcomes: (core, scheduler, options) =>
-      observable(core, 'outcomes', of(scheduler, fitToWindows(pool, checkOutcomesOptions(options as never), options))),
+      observable(core, 'outcomes', scheduler, fitToWindows(pool, checkOutcomesOptions(options as never), options)),
     inOrder: (core, scheduler, options) =>
       stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) }), downstream),
     iteration(core, scheduler, options) {
@@ -79,6 +104,21 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
 
 type Wanted = 'values' | 'outcomes';
 type Request = (to: Destination) => FeedRequest;
+
+/** Reports a stream that a shutdown has kept from starting, with the tasks that it has at hand, as `of(task)` does. */
+function reportUnstarted(
+  why: string,
+  scheduler: unknown,
+  onInterrupted: FeedRequest['onInterrupted'],
+  shouldWarn: boolean,
+): void {
+  const givenUp: unknown[] = Array.isArray(scheduler) ? [...scheduler] : [];
+  if (onInterrupted && isObservable(scheduler))
+    scheduler.subscribe({ next: (task) => givenUp.push(task), error: () => undefined }).unsubscribe();
+  const reason = new PoolClosedError(`${why} before this stream was started`, { givenUp });
+  if (onInterrupted) onInterrupted(reason);
+  else if (shouldWarn) warn(interruptionWarning(reason));
+}
 
 class PausableConsumer {
   readonly outlet = new Outlet();

@@ -159,6 +159,28 @@ describe('a graceful shutdown', () => {
     expect(run).toEqual({ values: numbers(source.pulled), ending: 'complete' });
   });
 
+  describe.each(['finish', 'cancel'] as const)('with waiting: %s', (waiting) => {
+    it.each<[string, (inner: (n: number) => Numbers) => Step]>([
+      ['mergeMap', (inner) => rx.mergeMap(inner, 4)],
+      ['mapAsync', (inner) => mapAsync(inner, { concurrency: 4 })],
+    ])('stops a pipeline that opens a stream for each value in %s', async (_, flatten) => {
+      const pool = openPool(quick, SMALL);
+      const source = counted(10_000);
+      const reported: unknown[] = [];
+      const solve = solveWith(pool, { onInterrupted: ({ givenUp }) => void reported.push(...givenUp) });
+      const run = collect(
+        pullFrom(source).pipe(
+          flatten((n) => rx.of(n).pipe(solve)),
+          batches,
+        ),
+      );
+      await vi.advanceTimersByTimeAsync(100);
+      await settle(pool.close({ waiting }));
+      expect([run.ending, run.values.length + reported.length]).toEqual(['complete', source.pulled]);
+      expect(source.pulled).toBeLessThan(200);
+    });
+  });
+
   async function* lines() {
     for (const n of counted(5)) yield await taking(7)(n);
   }
@@ -220,6 +242,7 @@ describe('a graceful shutdown', () => {
 
   describe.each<[string, (save: (n: number) => Promise<number>) => Step]>([
     ['mapAsync', mapAsync],
+    ['mapAsync behind share', (save) => rx.pipe(rx.share(), mapAsync(save))],
     ['concatMap', (save) => rx.concatMap(save)],
   ])('by a signal that comes when only %s is left', (_, save) => {
     it.each([

@@ -23,6 +23,17 @@ const worker = inlineWorker((n: number) => n);
 it.each<[string, (save: Save) => Step, number, RegExp]>([
   ['concatMap', (save) => rx.concatMap(save), 70, /^REARGUARD_CONCAT_MAP_BUFFERING.*mapAsync/],
   ['mergeMap', (save) => rx.mergeMap(save, 4), 70, /^REARGUARD_CONCAT_MAP_BUFFERING/],
+  ['concatMap behind share', (save) => rx.pipe(rx.share(), rx.concatMap(save)), 70, /^REARGUARD_CONCAT_MAP_BUFFERING/],
+  [
+    'concatMap in groups',
+    (save) =>
+      rx.pipe(
+        rx.groupBy((n) => n % 2),
+        rx.mergeMap(rx.concatMap(save)),
+      ),
+    140,
+    /^REARGUARD_CONCAT_MAP_BUFFERING/,
+  ],
   ['a stage behind share', (save) => rx.pipe(rx.share(), mapAsync(save)), 1025, /^REARGUARD_SUBJECT_BUFFERING/],
 ])('%s pauses upstream, and buffers with a warning if it stalls', async (_, consume, bound, warning) => {
   const source = counted(3000);
