@@ -75,7 +75,9 @@ function registry(): Map<string, SharedPool> {
 function originOf({ worker, options: given }: Recipe): unknown {
   const window = given.window && { ...given.window, by: String(given.window.by) };
   const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
-  const options = { ...given, window, serializer, policies: given.policies?.map(String) };
+  // The default is an object that remembers whether its pool has warned.
+  const checkClones = typeof given.checkClones === 'boolean' ? given.checkClones : undefined;
+  const options = { ...given, checkClones, window, serializer, policies: given.policies?.map(String) };
   if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
   const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};
   const code =
