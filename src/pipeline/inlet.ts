@@ -25,6 +25,8 @@ export interface InputBuffer {
   readonly received: number;
   /** Its overflow strategy drops values. */
   readonly isDropping: boolean;
+  /** See `UpstreamHandle.queueLimit`. */
+  readonly queueLimit: number | undefined;
   /** How full it is, relative to a number of values and of bytes, or to its own limits if those are lower. */
   load(count: number, bytes: number): number;
 }
@@ -49,7 +51,8 @@ export class Inlet implements Receiver {
   private softLimit: SoftLimit | undefined;
   /** The share of the soft limit that each producer has added. One that adds little is not held up by the others. */
   private contributions: WeakMap<Producer, number> | undefined;
-  private highWaterMark: number | undefined;
+  /** Upstream keeps only the latest values, which must not go stale here. Known from the first value on. */
+  private isLossy: boolean | undefined;
   /** Its values are Observables, such as groups or windows, which need later values of the same producer. */
   private isHigherOrder: boolean | undefined;
   private canPause: boolean;
@@ -60,7 +63,7 @@ export class Inlet implements Receiver {
     this.isCall = stage?.isCall;
     this.outlet = stage?.outlet;
     this.canPause = !buffer.isDropping;
-    this.upstream = new Upstream(this.outlet, buffer.isDropping);
+    this.upstream = new Upstream(this.outlet, buffer.queueLimit);
   }
 
   connected(connection: Connection): void {
@@ -69,6 +72,7 @@ export class Inlet implements Receiver {
 
   /** Called when a value has arrived, and the stage has taken it if it could. */
   arrived(value: unknown): void {
+    this.isLossy ??= this.upstream.isLossy;
     this.isHigherOrder ??= containsObservable(value);
     const producer = emittingProducer();
     this.upstream.arrivedFrom(producer);
@@ -80,7 +84,6 @@ export class Inlet implements Receiver {
   emitted(connection: Connection): void {
     if (!this.canPause || this.buffer.missing >= 0) return;
     const { producer } = connection;
-    this.highWaterMark ??= this.upstream.isLossy ? 1 : HIGH_WATER_MARK;
     if (!this.isSoleConsumerOf(producer) || !this.upstream.isSource(connection)) this.limitSoftly(producer);
     else if (this.isAboveHighWaterMark) this.aboveHighWaterMark.add(producer, this.buffer.received);
   }
@@ -117,7 +120,7 @@ export class Inlet implements Receiver {
   }
 
   private get isAboveHighWaterMark(): boolean {
-    return this.buffer.load(this.highWaterMark ?? HIGH_WATER_MARK, MIB) >= 1;
+    return this.buffer.load(this.isLossy ? 1 : HIGH_WATER_MARK, MIB) >= 1;
   }
 
   private isSoleConsumerOf({ connections }: Producer): boolean {
@@ -128,7 +131,7 @@ export class Inlet implements Receiver {
     // In a feedback loop, the buffer can only shrink if the producer continues.
     if (leadsTo(this, producer)) return;
     const size = () => -this.buffer.missing;
-    const load = () => this.buffer.load(SOFT_LIMIT, SOFT_LIMIT_BYTES);
+    const load = () => this.buffer.load(this.isLossy ? 1 : SOFT_LIMIT, SOFT_LIMIT_BYTES);
     this.contributions ??= new WeakMap();
     const contribution = (this.contributions.get(producer) ?? 0) + load() / Math.max(1, size());
     this.contributions.set(producer, contribution);

@@ -1,6 +1,6 @@
 // Stages find each other by following the chain of subscribers that RxJS builds between them.
 import type { Connection, Link, Receiver } from '../base/contract/pipeline.js';
-import { downstreamOf, innersOf, isInner, upstreamOf } from '../base/interop/rxjs-internals.js';
+import { downstreamOf, innersOf, isInner, sourceBeforeInners, upstreamOf } from '../base/interop/rxjs-internals.js';
 
 const INLET = Symbol.for('rearguard.inlet');
 const CONNECTION = Symbol.for('rearguard.connection');
@@ -47,8 +47,10 @@ export function setOrigin(target: object, origin: Origin | undefined): void {
 
 /** Returns a subscriber and those downstream of it, up to the next stage, a Subject or the final observer. */
 export function chainFrom(subscriber: Link): Link[] {
-  const next = inletOf(subscriber) ? undefined : downstreamOf(subscriber);
-  return next ? [subscriber, ...chainFrom(next)] : [subscriber];
+  const chain: Link[] = [];
+  for (let link: Link | undefined = subscriber; link; link = inletOf(link) ? undefined : downstreamOf(link))
+    chain.push(link);
+  return chain;
 }
 
 /** Like `chainFrom`, but continues through later stages. */
@@ -84,8 +86,7 @@ export function headsOf(subscriber: Link): Link[] {
 export function outerOf(subscriber: Link): Link | undefined {
   const pipeline = pipelineFrom(subscriber);
   for (const [at, output] of pipeline.slice(1).entries()) {
-    // The notifier of a following `takeUntil` has the same destination, but has subscribed earlier.
-    const outer = isInner(pipeline[at] as Link) && upstreamOf(output).findLast((each) => !isInner(each));
+    const outer = isInner(pipeline[at] as Link) && sourceBeforeInners(output);
     if (outer) return outer;
   }
   return undefined;
@@ -107,5 +108,6 @@ export function finishingIn(chain: readonly Link[]): FinishingOperator | undefin
   const [input, output] = [chain[at - 1], chain[at]];
   if (!input || !output) return undefined;
   const inners = innersOf(input, output);
-  return inners.length > 0 || inletOf(input) ? { output, inners } : undefined;
+  const inlet = inletOf(input);
+  return inners.length > 0 || (inlet && !inlet.isCall) ? { output, inners } : undefined;
 }

@@ -17,7 +17,7 @@ import {
 export class Upstream implements UpstreamHandle, UpstreamGraph {
   hasStages = false;
   initialChains: UpstreamGraph['initialChains'] = [];
-  private readonly isDropping: boolean;
+  readonly queueLimit: number | undefined;
   private readonly outlet: Producer | undefined;
   private readonly connections = new Set<Connection>();
   /** The stages that it has started through a Subject. One that has completed may still have values in an operator. */
@@ -31,13 +31,13 @@ export class Upstream implements UpstreamHandle, UpstreamGraph {
   private input: 'one producer' | 'several producers' | 'unknown' = 'one producer';
   private drain: PipelineDrain | undefined;
 
-  constructor(outlet: Producer | undefined, isDropping: boolean) {
+  constructor(outlet: Producer | undefined, queueLimit: number | undefined) {
     this.outlet = outlet;
-    this.isDropping = isDropping;
+    this.queueLimit = queueLimit;
   }
 
   get isLossy(): boolean {
-    return this.isDropping || [...this.connections].some(({ producer }) => producer.supplier?.isLossy);
+    return this.queueLimit === 0 || [...this.connections].some(({ producer }) => producer.supplier?.isLossy);
   }
 
   get hasUnreadInput(): boolean {

@@ -18,6 +18,19 @@ type Ending = { readonly kind: 'end' } | { readonly kind: 'fail'; readonly error
 
 export const isDropping = (overflow: Overflow | undefined): boolean => overflow?.strategy?.startsWith('drop') === true;
 
+/** Up to this limit, a dropping strategy is taken to mean that the latest values win. */
+const SMALL_LIMIT = 100;
+
+/**
+ * Returns how many waiting values a dropping strategy leaves to the queue of a pool, where they cannot be dropped. A
+ * large limit is a safety net, which must not cost the pool its batches and its choice among keys and priorities.
+ */
+export function queueShareOf(overflow: Overflow | undefined): number | undefined {
+  if (!isDropping(overflow)) return undefined;
+  const { limit = Infinity, bytes = Infinity } = overflow ?? {};
+  return limit > SMALL_LIMIT && bytes >= LARGE_BYTES ? Math.floor(limit / 10) : 0;
+}
+
 /** The push source whose values are buffered. */
 export interface Pusher {
   readonly overflow: Overflow | undefined;
@@ -39,6 +52,7 @@ export class OverflowBuffer<T> implements InputBuffer {
   dropped = 0;
   received = 0;
   readonly isDropping: boolean;
+  readonly queueLimit: number | undefined;
   readonly inlet: Inlet;
   private readonly sink: SourceSink<T>;
   private readonly pusher: Pusher;
@@ -66,11 +80,13 @@ export class OverflowBuffer<T> implements InputBuffer {
     this.pusher = pusher;
     const { strategy, limit, bytes } = pusher.overflow ?? {};
     const defaultBytes = strategy && limit === undefined ? LARGE_BYTES : Infinity;
-    this.limit = strategy === 'buffer' ? Infinity : (limit ?? Infinity);
+    this.queueLimit = queueShareOf(pusher.overflow);
+    const queued = Math.min(this.queueLimit ?? 0, pusher.stage?.queueCapacity ?? 0);
+    this.limit = strategy === 'buffer' ? Infinity : (limit ?? Infinity) - queued;
     this.maxBytes = strategy === 'buffer' ? Infinity : (bytes ?? defaultBytes);
     this.shouldWarn = (strategy ?? limit ?? bytes) === undefined;
     this.isDropping = isDropping(pusher.overflow);
-    this.reserved = this.isDropping ? (pusher.stage?.slots ?? 0) : 0;
+    this.reserved = this.isDropping ? (pusher.stage?.slots ?? 0) + queued : 0;
     this.inlet = new Inlet(this, pusher.stage);
   }
 

@@ -7,6 +7,7 @@ import { type Observable, Observable as Rx, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, anyWorker, closed, type Deed, echoes, open } from '../support/mission.js';
+import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 
 expectNothingLeftBehind();
 
@@ -176,7 +177,7 @@ describe('the async context of the caller is there', () => {
               seen.push(context.getStore());
             }
           })(),
-          { deadLetters: { next: () => context.exit(() => void pool.close()) } },
+          { ...FAIL_IF_INTERRUPTED, deadLetters: { next: () => context.exit(() => void pool.close()) } },
         ),
       ),
     );

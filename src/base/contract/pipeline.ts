@@ -24,7 +24,7 @@ export interface StopRequest {
 
 /** The source of a stage, with everything that is upstream of it. */
 export interface Supplier {
-  /** It drops values instead of waiting, so downstream stages should not queue them either. */
+  /** It drops all but a few waiting values, so downstream stages should not queue them either. */
   readonly isLossy: boolean;
   /** For a source that is an Observable: whether any stage has ever fed it. */
   readonly hasStages?: boolean;
@@ -38,6 +38,8 @@ export interface Supplier {
 
 /** Everything upstream of a stage whose source is an Observable. */
 export interface UpstreamHandle extends Supplier {
+  /** With a dropping overflow strategy: how many of the waiting values may be in the queue of the stage. */
+  readonly queueLimit: number | undefined;
   /** Calls `ended` once the Observable has ended or was unsubscribed from. */
   onEnd(ended: () => void): void;
 }

@@ -93,6 +93,8 @@ export interface Stage {
   readonly outlet?: Producer | undefined;
   /** Number of values that it can start at once. So many are not dropped while it has yet to make its first request. */
   readonly slots?: number;
+  /** Number of further values that it can queue. */
+  readonly queueCapacity?: number;
   /** It emits the results of one call of `mapAsync`. */
   readonly isCall?: boolean;
   /** It takes values that are `Held`, and releases their tickets. */
@@ -152,9 +154,11 @@ export interface Overflow {
    * - `drop-oldest`: drop the value that has waited longest. With `limit: 1`, the latest value wins.
    * - `buffer`: keep all values, without a limit or a warning.
    *
-   * A dropping strategy never pauses upstream. A pool then takes only as many tasks, and holds only as many results, as
-   * its workers can run at once, so `queueCapacity` does not add to the limit. Dropped tasks go to `onDropped` and are
-   * counted in `status$`. Default `error` if `limit` or `bytes` is set.
+   * A dropping strategy never pauses upstream, and `queueCapacity` does not add to its limit. With a `limit` up to 100,
+   * or `bytes` below 256 MiB, a pool takes only as many tasks, and holds only as many results, as its workers can run at
+   * once. That includes tasks that wait for a retry or a key, and `priority` is not supported. Of a larger limit, up to a
+   * tenth waits in the pool's queue, where it is no longer dropped. Dropped tasks go to `onDropped` and are counted in
+   * `status$`. Default `error` if `limit` or `bytes` is set.
    */
   readonly strategy?: 'error' | 'drop-newest' | 'drop-oldest' | 'buffer' | undefined;
   /**

@@ -2,7 +2,11 @@
 // functions find nothing, and stages fall back to the buffering that they use across a Subject.
 import type { Link } from '../contract/pipeline.js';
 
+const IS_INNER: unique symbol = Symbol('is inner');
+
 interface Internals extends Link {
+  /** Caches `isInner`. */
+  [IS_INNER]?: boolean;
   /** The next subscriber downstream, or the final observer. RxJS sets it to null on unsubscription. */
   readonly destination?: Internals | null;
   /** Teardown logic, in the order in which it was added. Includes the subscribers that have this one as destination. */
@@ -47,7 +51,22 @@ export const isEnding = (subscriber: Link): boolean => internals(subscriber).isS
  * Whether this is an inner subscriber of `mergeMap`, or of an operator built on it, such as `concatMap` and `merge`. No
  * field says so. But of all finalizers in RxJS 7 only theirs catches errors, and that keyword survives minification.
  */
-export const isInner = (subscriber: Link): boolean => String(internals(subscriber).onFinalize).includes('catch');
+export function isInner(subscriber: Link): boolean {
+  const fields = internals(subscriber);
+  if (!fields.onFinalize) return false;
+  fields[IS_INNER] ??= String(fields.onFinalize).includes('catch');
+  return fields[IS_INNER];
+}
+
+/** Returns the open source subscriber of such an operator. The notifier of a following `takeUntil` has subscribed earlier. */
+export function sourceBeforeInners(output: Link): Link | undefined {
+  let source: Link | undefined;
+  for (const each of teardownsOf(output)) {
+    if (isInner(each)) break;
+    if (each.destination === output) source = each;
+  }
+  return source;
+}
 
 /** If `input` is the source subscriber of such an operator, returns the operator's open inner subscribers. */
 export const innersOf = (input: Link, output: Link): Link[] =>

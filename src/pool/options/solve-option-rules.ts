@@ -24,7 +24,7 @@ import {
   text,
   whole,
 } from '../../platform/option-rules.js';
-import { isDropping } from '../../scheduler/overflow-buffer.js';
+import { isDropping, queueShareOf } from '../../scheduler/overflow-buffer.js';
 import { checkRouting, routingRules } from './routing-option-rules.js';
 
 /** `SolveOptions` with their defaults. */
@@ -107,8 +107,12 @@ export function checkCombination<
   if (options.ordered && options.onOutcome && isDropping(options.overflow))
     throw refusal('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
   // The pool then has no queue in which tasks could overtake each other.
-  if (options.priority && isDropping(options.overflow))
-    throw refusal('overflow.strategy', strategy, 'error or buffer if tasks have a priority');
+  if (options.priority && queueShareOf(options.overflow) === 0)
+    throw refusal(
+      'overflow.strategy',
+      strategy,
+      'error or buffer if tasks have a priority, unless overflow.limit is above 100 and overflow.bytes is not set',
+    );
   if (!options.ordered || !options.priority) return options;
   const message =
     'ordered must be left out where there is a priority: results come in the order of the tasks, or by rank';

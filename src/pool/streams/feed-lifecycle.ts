@@ -113,6 +113,10 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     return this.pool.capacity + this.pool.dispatcher.state.addedSlots;
   }
 
+  get queueCapacity(): number {
+    return this.pool.maxUnsettled - this.pool.capacity;
+  }
+
   get isLossy(): boolean {
     return this.source?.upstream?.isLossy ?? false;
   }
@@ -394,13 +398,14 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     // Values that wait in the pool can no longer be dropped, so a lossy stream gets no more than the workers can run.
     const isLossy = this.isLossy && !request.queue.ranked;
     const slots = Math.max(1, pool.capacity);
+    const queueLimit = isLossy ? 0 : source.upstream?.queueLimit || Infinity;
     const resultCapacity = isLossy ? Math.min(slots, request.resultCapacity) : request.resultCapacity;
     pool.dispatcher.open(
       {
         id,
         solver: request.solver,
         ...pool.queue(request.queue),
-        maxUnsettled: isLossy ? slots : pool.maxUnsettled,
+        maxUnsettled: Math.min(slots + queueLimit, pool.maxUnsettled),
         growsWithSlots: isLossy || request.growsWithSlots,
         adopt: reuse ? (task) => void reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),

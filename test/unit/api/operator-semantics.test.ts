@@ -220,6 +220,20 @@ describe('a graceful shutdown', () => {
     expect(run).toEqual({ values: numbers(200), ending: 'complete' });
   });
 
+  it('leaves no signal handler for the finished streams of a pipeline that is still open', async () => {
+    const listeners = process.listenerCount('SIGUSR2');
+    const pool = openPool(quick, SMALL);
+    drainOnSignals(pool, { signals: ['SIGUSR2'] });
+    const run = rx
+      .concat(rx.of(1), rx.NEVER)
+      .pipe(mapAsync((n) => pool.solve([n])))
+      .subscribe();
+    await settle();
+    await settle(pool.close());
+    expect(process.listenerCount('SIGUSR2')).toBe(listeners);
+    run.unsubscribe();
+  });
+
   it('closes the source only after the call that uses its last value', async () => {
     const source = counted(Infinity);
     const scheduler = pullFrom(source).pipe(mapAsync(() => wait(100).then(() => source.released)));
@@ -447,7 +461,14 @@ describe('a dropping overflow strategy', () => {
     },
   );
 
-  it('is rejected together with priorities', () => {
+  it('with a large limit counts the queue, in which tasks can still overtake each other', async () => {
+    const options = { size: 1, batch: 1, priority: Number, overflow: { strategy: 'drop-newest', limit: 200 } } as const;
+    const run = collect(rx.range(500).pipe(solveWith(quick, options)));
+    await settle();
+    expect([run.values.length, run.values[0]]).toEqual([201, 20]);
+  });
+
+  it('with a small limit is rejected together with priorities', () => {
     expect(() => rx.of(1).pipe(solveWith(quick, { overflow, priority: Number }))).toThrow(
       /overflow.strategy.*priority/,
     );
