@@ -42,7 +42,7 @@ export class PipelineDrain {
     this.subscriber = subscriber;
     this.isBehindSubject = shared.length > 0;
     this.chains = [...graph.initialChains, ...[...stages, ...shared].map(({ chain }) => chain)];
-    const initial = new Set(graph.initialChains.map(([head]) => head));
+    const initial = new Set(graph.initialChains.flat());
     for (const stage of stages) {
       const isInitial = initial.has(stage.subscriber) && !hasInnerOperators(stage.chain);
       const isHead = shared.includes(stage) || ((isInitial || graph.isStreaming(stage)) && !this.outerOf(stage));

@@ -234,6 +234,15 @@ describe('a graceful shutdown', () => {
     run.unsubscribe();
   });
 
+  it('stops an idle source before takeUntil without waiting for a value', async () => {
+    const scheduler = pullFrom<number>(rx.NEVER).pipe(rx.takeUntil(rx.NEVER));
+    const pool$ = workerPool({ scheduler, worker: quick, ...SMALL });
+    const run = collect(pool$);
+    pool$.drain();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(run.ending).toBe('complete');
+  });
+
   it('closes the source only after the call that uses its last value', async () => {
     const source = counted(Infinity);
     const scheduler = pullFrom(source).pipe(mapAsync(() => wait(100).then(() => source.released)));
