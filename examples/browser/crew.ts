@@ -41,6 +41,10 @@ export class Crew {
   draw(view: View, size: Size, pointer: () => Point): Observable<Outcome<Tile, Painted>> {
     return this.pool.outcomes(() => tilesOf(view, size, pointer()), {
       priority: (tile) => urgency(tile, pointer(), size),
+      // A picture that a drain has cut short must not be shown as complete.
+      onInterrupted(reason) {
+        throw reason;
+      },
     });
   }
 
