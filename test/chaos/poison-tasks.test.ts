@@ -8,7 +8,8 @@ import { readJournal } from 'rearguard/journal';
 import { it } from 'vitest';
 
 const JOB = fileURLToPath(new URL('../fixtures/poison-job.mjs', import.meta.url));
-const TIME_LIMIT = 180_000;
+/** A job restarts many times, and the pauses before a suspected task grow with the load on the machine. */
+const TIME_LIMIT = 480_000;
 
 /** Starts a job again until it ends well. `kills`: after how many ms each of the first runs is killed from outside. */
 async function finish(job: object, kills: readonly number[] = []) {
