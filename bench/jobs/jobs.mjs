@@ -1,7 +1,6 @@
 // The jobs. `input` returns the number of tasks and a function that makes each.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { contestant, contestants } from '../speed/contestants/index.mjs';
 
 /** Folders of installed packages, from the root of the repository. The lock files pin what is in them. */
 const RXJS = 'node_modules/rxjs';
@@ -18,23 +17,18 @@ const filesOf = (folders, pattern = /./) =>
 
 const repeated = (times, list) => ({ count: times * list.length, taskAt: (at) => list[at % list.length] });
 
-/** The other pools have 8 tasks under way for each worker, so that no worker waits for the main thread. */
-const PEERS = ['piscina', 'tinypool'].map((name) => ({
-  ...contestant(name, { width: 16, perWorker: 8 }),
-  label: `${name}, 8 a worker`,
-}));
-const REARGUARD = contestant('rearguard');
+const PEERS = ['piscina', 'tinypool'].map((name) => ({ name, label: name, pool: name }));
+const REARGUARD = { name: 'rearguard', label: 'rearguard', pool: 'rearguard' };
 const WITH_MSGPACKR = {
-  ...REARGUARD,
-  serializer: 'msgpackr',
   name: 'rearguard-msgpackr',
   label: 'rearguard with msgpackr',
+  pool: 'rearguard',
+  env: { BENCH_SERIALIZER: 'msgpackr' },
 };
-
-const NO_POOL = { name: 'no-pool', file: 'no-pool', label: 'no pool, and no results' };
+const NO_POOL = { name: 'no-pool', label: 'no pool, and no results', pool: 'no-pool' };
 
 /** Whole jobs on real files. `short` is the name in the README. */
-export const REAL_JOBS = [
+export const JOBS = [
   {
     name: 'ast',
     short: 'acorn',
@@ -77,42 +71,3 @@ export const REAL_JOBS = [
     input: () => repeated(1, filesOf([DATA], /\.csv$/)),
   },
 ].map((job) => ({ contestants: [REARGUARD, ...PEERS, NO_POOL], ...job }));
-
-/** What a build tool or a script has: a pool whose code V8 has not yet optimized. */
-const NEW_POOLS = [
-  {
-    name: '1ms',
-    title: '2,000 tasks of 1 ms, after 2,000 to warm up',
-    contestants: [REARGUARD, contestant('poolifier'), contestant('poolifier-tuned', { width: 64 })],
-    isCalibrated: true,
-    measure: 'secondStream',
-    input: (turnsPerUs) => ({ count: 2_000, taskAt: (a) => ({ a, turns: Math.round(1000 * turnsPerUs) }) }),
-  },
-  {
-    name: '64kB',
-    title: '12,000 arrays of 64 kB there and back',
-    contestants: contestants('rearguard', 'tinypool-16'),
-    input() {
-      // More arrays than a message holds, because an array that is in a message twice may be copied only once.
-      const arrays = Array.from({ length: 1024 }, (_, at) => new Uint8Array(65_536).fill(at));
-      return { count: 12_000, taskAt: (a) => ({ a, payload: arrays[a % arrays.length] }) };
-    },
-  },
-  {
-    name: 'records',
-    title: '600,000 flat records there and back',
-    contestants: contestants('rearguard', 'hand-1024'),
-    input: () => ({
-      count: 600_000,
-      taskAt: (id) => ({ id, name: `item ${id}`, price: (id % 400) / 4, quantity: id % 7, isPaid: id % 3 === 0 }),
-    }),
-  },
-  {
-    name: 'start',
-    title: 'start one more worker',
-    contestants: [REARGUARD, contestant('piscina', { perWorker: 1 })],
-    measure: 'oneMoreWorker',
-  },
-];
-
-export const JOBS = [...REAL_JOBS, ...NEW_POOLS];

@@ -1,8 +1,8 @@
 // The tables of the jobs in the pages, from what `npm run bench -- jobs --save docs/charts/jobs.json` wrote.
-import { times } from '../speed/print.mjs';
-import { REAL_JOBS } from './jobs.mjs';
-import { conditionsOf, medianOf } from './print.mjs';
-import { isOther, isOurs, judge, versusBest } from './targets.mjs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { conditionsOf, formatRatio, medianOf } from '../support/print.mjs';
+import { versusBestPeer } from '../support/statistics.mjs';
+import { JOBS } from './jobs.mjs';
 
 const BLOCK = /(<!-- jobs: begin[^\n]*-->\n)[\s\S]*?(<!-- jobs: end -->)/;
 
@@ -10,20 +10,23 @@ const lineOf = (cells) => `| ${cells.join(' | ')} |`;
 const ruleOf = (...aligns) => `|${aligns.join('|')}|`;
 
 /** Each job with each setting of rearguard. */
-const entriesOf = (jobs) => jobs.flatMap((job) => job.rows.filter(isOurs).map((row) => ({ job, row })));
-const realOf = ({ job }) => REAL_JOBS.find(({ name }) => name === job.name);
+const entriesOf = (jobs) =>
+  jobs.flatMap((job) => job.rows.filter(({ name }) => name.startsWith('rearguard')).map((row) => ({ job, row })));
+const shortNameOf = ({ job }) => JOBS.find(({ name }) => name === job.name).short;
 
 function ratioOf({ job, row }, figure) {
-  const compared = versusBest(job, row, figure);
-  return compared ? times(compared.ratio) : '';
+  const compared = versusBestPeer(job.rows, row, figure);
+  if (!compared) return '';
+  // The pages show speed, the inverse of time.
+  return formatRatio(figure === 'ms' ? 1 / compared.ratio : compared.ratio);
 }
 
-/** The README has room only for the real jobs, and for three figures. */
-function brief({ jobs }) {
-  const entries = entriesOf(jobs).filter(realOf);
+/** The README shows only three metrics. */
+function brief({ loads }) {
+  const entries = entriesOf(loads);
   const figures = { ms: 'speed', mainMs: 'main-thread time', peakMb: 'memory' };
   return [
-    lineOf(['', ...entries.map((entry) => entry.row.label.replace('rearguard', realOf(entry).short))]),
+    lineOf(['', ...entries.map((entry) => entry.row.label.replace('rearguard', shortNameOf(entry)))]),
     ruleOf('---', ...entries.map(() => '--:')),
     ...Object.entries(figures).map(([figure, label]) =>
       lineOf([label, ...entries.map((entry) => ratioOf(entry, figure).replace(' ', ''))]),
@@ -32,45 +35,27 @@ function brief({ jobs }) {
 }
 
 function comparison(saved) {
-  const ratios = { ms: 'speed', cpuMs: 'processor time', mainMs: 'of the main thread', peakMb: 'peak memory' };
+  const ratios = { ms: 'speed', cpuMs: 'CPU time', mainMs: 'main-thread CPU time', peakMb: 'peak memory' };
   const rowOf = (entry) => {
     const { job, row } = entry;
-    const others = new Set(job.rows.filter(isOther).map(({ label }) => label.split(',')[0]));
-    const shortest = versusBest(job, row, 'blockMs')?.best;
+    const shortest = versusBestPeer(job.rows, row, 'blockMs')?.best;
     return lineOf([
       row.name === 'rearguard' ? job.title : row.label.replace('rearguard', 'the same'),
-      [...others].join(', '),
       ...Object.keys(ratios).map((figure) => ratioOf(entry, figure)),
       shortest ? `${medianOf(row, 'blockMs')} ms (${medianOf(shortest, 'blockMs')} ms)` : '',
     ]);
   };
-  const head = ['job', 'against', ...Object.values(ratios), 'longest block (theirs)'];
-  const group = (title, entries) => [lineOf([`**${title}**`, ...head.slice(1).fill('')]), ...entries.map(rowOf)];
-  const entries = entriesOf(saved.jobs);
+  const head = ['job', ...Object.values(ratios), 'longest block (theirs)'];
   return [
     conditionsOf(saved),
     '',
     lineOf(head),
-    ruleOf('---', '---', ...head.slice(2).fill('--:')),
-    ...group('On real files', entries.filter(realOf)),
-    ...group(
-      'A pool that was just opened',
-      entries.filter((entry) => !realOf(entry)),
-    ),
+    ruleOf('---', ...head.slice(1).fill('--:')),
+    ...entriesOf(saved.loads).map(rowOf),
   ];
 }
 
-const targets = (saved) => [
-  conditionsOf(saved),
-  '',
-  lineOf(['job', 'target', 'measured', 'met']),
-  ruleOf('---', '---', '--:', '---'),
-  ...judge(saved.jobs).map(({ load, required, text, holds }) =>
-    lineOf([load, required, text, { true: 'yes', false: '**no**' }[holds] ?? 'no target']),
-  ),
-];
-
-const TABLES = { 'README.md': brief, 'docs/start/comparison.md': comparison, 'docs/internals/performance.md': targets };
+const TABLES = { 'README.md': brief, 'docs/start/comparison.md': comparison };
 
 /** From the root of the repository. */
 export const PAGES_WITH_JOBS = Object.keys(TABLES);
@@ -79,4 +64,12 @@ export const PAGES_WITH_JOBS = Object.keys(TABLES);
 export function withJobs(file, text, saved) {
   if (!BLOCK.test(text)) throw new Error(`${file} lacks <!-- jobs: begin --> and <!-- jobs: end -->`);
   return text.replace(BLOCK, (_, begin, end) => `${begin}\n${TABLES[file](saved).join('\n')}\n\n${end}`);
+}
+
+/** Writes the saved measurements into the pages. */
+export function tables() {
+  const root = new URL('../../', import.meta.url);
+  const read = (file) => readFileSync(new URL(file, root), 'utf8');
+  const saved = JSON.parse(read('docs/charts/jobs.json'));
+  for (const file of PAGES_WITH_JOBS) writeFileSync(new URL(file, root), withJobs(file, read(file), saved));
 }

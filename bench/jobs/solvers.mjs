@@ -1,8 +1,6 @@
 // The code that the workers of all contestants run. A worker imports only what its job needs.
 import { readFileSync } from 'node:fs';
 
-const BARRIER_MS = 60_000;
-
 const textOf = (file) => readFileSync(file, 'utf8');
 const isModule = (file) => /[\\/]esm|\.mjs$/.test(file);
 
@@ -36,26 +34,7 @@ const SOLVERS = {
     const { parse } = await import('csv-parse/sync');
     return (file) => parse(readFileSync(file), { columns: true, cast: true });
   },
-  async '1ms'() {
-    const { burn } = await import('../speed/solvers.mjs');
-    return ({ a, turns }) => (burn(turns) === 0.5 ? -1 : a);
-  },
-  '64kB': () => (task) => task,
-  records:
-    () =>
-    ({ id, name, price, quantity, isPaid }) => ({ id, name, total: price * quantity, isDue: !isPaid }),
-  /** Returns only when each worker of the pool has such a task. It waits without using a processor. */
-  start:
-    () =>
-    ({ arrived, workers }) => {
-      Atomics.add(arrived, 0, 1);
-      Atomics.notify(arrived, 0);
-      for (let seen = Atomics.load(arrived, 0); seen < workers; seen = Atomics.load(arrived, 0))
-        if (Atomics.wait(arrived, 0, seen, BARRIER_MS) === 'timed-out')
-          throw new Error(`only ${seen} of ${workers} workers got a task`);
-      return 1;
-    },
 };
 
 /** The solver of this process's job. An environment variable names it, because every pool passes those on to its workers. */
-export const solve = await SOLVERS[process.env.BENCH_JOB]();
+export const solve = await SOLVERS[process.env.BENCH_LOAD]();

@@ -6,7 +6,4 @@ export const WEIGHTS = {
   gzip: (bytes) => bytes.length,
   minify: ({ code, map }) => code.length + map.length,
   csv: (records) => records.length * Object.keys(records.at(-1)).length,
-  '1ms': (a) => a,
-  '64kB': ({ a, payload }) => a + payload[65_535],
-  records: ({ name, total, isDue }) => name.length + 4 * total + Number(isDue),
 };

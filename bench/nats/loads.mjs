@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { median } from '../speed/statistics.mjs';
+import { median } from '../support/statistics.mjs';
 import { begun, now } from './ledger.mjs';
 
 const HOSTS = 2;

@@ -1,5 +1,5 @@
 import Table from 'cli-table3';
-import { median } from '../speed/statistics.mjs';
+import { median } from '../support/statistics.mjs';
 
 const NAMES = { bullmq: 'BullMQ', bare: 'bare NATS', before: 'other build' };
 

@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
-import { note } from '../speed/progress.mjs';
-import { median, summary, timesAsGood } from '../speed/statistics.mjs';
+import { note } from '../support/progress.mjs';
+import { median, summary, timesAsGood } from '../support/statistics.mjs';
 
 const FEW_TASKS = 100_000;
 const TINY_TASKS = 1_000_000;

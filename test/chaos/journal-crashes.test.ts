@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { jobOf, randomFrom } from '../../bench/journal/crash-job.mjs';
-import { crashMission } from '../../bench/journal/crash-mission.mjs';
+import { crashJob } from '../../bench/chaos/journal/crash-job.mjs';
+import { jobOf, randomFrom } from '../../bench/chaos/journal/job.mjs';
 
 // `npm run chaos:journal` does this with 1,000 kills.
 it.each([
@@ -16,7 +16,7 @@ it.each([
 ])('a job that is killed again and again loses nothing and gives nothing wrong: %s %j', async (scenario, changes) => {
   const random = randomFrom(`1 ${scenario}`);
   const small = { count: 400, size: 2, kills: 2, workMs: 30 };
-  const { violations, kills } = await crashMission({ ...jobOf(scenario, random), ...small, ...changes }, random);
+  const { violations, kills } = await crashJob({ ...jobOf(scenario, random), ...small, ...changes }, random);
   expect(violations).toEqual([]);
   expect(kills).toBeGreaterThan(0);
 });

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
-export async function mission(size, tasks, _take, tally) {
+export async function run(size, tasks, _take, tally) {
   const threads = Array.from({ length: size }, () => new Worker(new URL('../workers/no-pool.mjs', import.meta.url)));
   const all = [...tasks];
   // The threads count the tasks off, so that they end together.

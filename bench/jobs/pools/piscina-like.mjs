@@ -1,14 +1,16 @@
-import { windowed } from '../../speed/contestants/windowed.mjs';
+import { runConcurrently } from './run-concurrently.mjs';
 
-/** Opens Piscina or its fork Tinypool, which have the same API. */
-export const piscinaLike =
-  (Pool) =>
-  (size, { width, perWorker }) => {
-    const pool = new Pool({
-      filename: new URL('../workers/function.mjs', import.meta.url).href,
-      minThreads: size,
-      maxThreads: size,
-      concurrentTasksPerWorker: perWorker,
-    });
-    return { stream: windowed((task) => pool.run(task), width), close: () => pool.destroy() };
-  };
+/** Enough tasks in flight that no worker waits for the main thread. */
+const TASKS_PER_WORKER = 8;
+
+/** Runs a job on Piscina or its fork Tinypool, which have the same API. */
+export const piscinaLike = (Pool) => async (size, tasks, take) => {
+  const pool = new Pool({
+    filename: new URL('../workers/function.mjs', import.meta.url).href,
+    minThreads: size,
+    maxThreads: size,
+    concurrentTasksPerWorker: TASKS_PER_WORKER,
+  });
+  await runConcurrently((task) => pool.run(task), size * TASKS_PER_WORKER, tasks, take);
+  await pool.destroy();
+};

@@ -2,7 +2,7 @@ import { parentPort } from 'node:worker_threads';
 import { solve } from '../solvers.mjs';
 import { WEIGHTS } from '../weights.mjs';
 
-const weigh = WEIGHTS[process.env.BENCH_JOB];
+const weigh = WEIGHTS[process.env.BENCH_LOAD];
 
 parentPort.once('message', async ({ all, next }) => {
   let [count, sum] = [0, 0];

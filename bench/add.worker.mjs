@@ -1,3 +1,0 @@
-import { exposeSolver } from '../dist/node/worker.js';
-
-export default exposeSolver(({ a, b }) => a + b);

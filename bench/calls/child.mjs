@@ -1,0 +1,38 @@
+// Runs one load with one pool and prints the measurements: `child.mjs <load> <pool> <scale>`.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { report, startClocks } from '../support/measurement.mjs';
+import { LOADS } from './loads.mjs';
+
+const SIZE = 2;
+/** Lets background compilation from startup finish, so that it does not count as CPU time. */
+const SETTLE_MS = 200;
+
+const [loadName, poolName, scale] = process.argv.slice(2);
+const { callers, callsPerCaller, pauseMs } = LOADS.find(({ name }) => name === loadName);
+
+async function startPool() {
+  if (poolName === 'rearguard') {
+    const { openPool } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
+    const pool = openPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
+    await pool.ready;
+    return pool;
+  }
+  const { default: Pool } = await import(poolName);
+  return new Pool({ filename: new URL('./increment.mjs', import.meta.url).href, minThreads: SIZE, maxThreads: SIZE });
+}
+
+async function caller(pool) {
+  for (let id = 0; id < callsPerCaller * Number(scale); id++) {
+    const result = await pool.run({ id });
+    if (result.id !== id + 1) throw new Error(`Expected ${id + 1}, got ${result.id}`);
+    if (pauseMs) await sleep(pauseMs);
+  }
+}
+
+const pool = await startPool();
+await Promise.all(Array.from({ length: SIZE }, () => pool.run({ id: 0 })));
+await sleep(SETTLE_MS);
+
+const readClocks = startClocks();
+await Promise.all(Array.from({ length: callers }, () => caller(pool)));
+report(readClocks());

@@ -1,0 +1,1 @@
+export default ({ id }) => ({ id: id + 1 });

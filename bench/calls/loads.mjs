@@ -1,0 +1,7 @@
+const contestants = ['rearguard', 'piscina', 'tinypool'].map((name) => ({ name, label: name, pool: name }));
+
+export const LOADS = [
+  { name: 'serial', title: 'one call at a time', callers: 1, callsPerCaller: 5000, contestants },
+  { name: 'sparse', title: 'a call every 2 ms', callers: 1, callsPerCaller: 600, pauseMs: 2, contestants },
+  { name: 'busy', title: '64 concurrent callers', callers: 64, callsPerCaller: 400, contestants },
+];

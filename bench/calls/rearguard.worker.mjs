@@ -1,0 +1,5 @@
+import increment from './increment.mjs';
+
+const { exposeSolver } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/worker.js`);
+
+export default exposeSolver(increment);

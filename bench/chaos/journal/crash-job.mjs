@@ -1,0 +1,125 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { allNames, nameIn, tasksOf } from './job.mjs';
+import { commandOf, isCommand, runOnce } from './process.mjs';
+import { namesIn } from './read-journal.mjs';
+
+const FLIPS = fileURLToPath(new URL('./bit-flips.mjs', import.meta.url));
+
+/** The whole lines of a file. */
+const linesOf = (path) => readFileSync(path, 'utf8').split('\n').slice(0, -1);
+
+/**
+ * Runs a job, kills it at random moments, and starts it again until it is complete, and then once more. After each run
+ * it checks the journal against what the workers and the consumer have noted. The folder stays if something is wrong.
+ *
+ * @param {ReturnType<typeof import('./job.mjs').jobOf>} kind
+ * @param {() => number} random
+ */
+export async function crashJob(kind, random) {
+  const folder = mkdtempSync(join(tmpdir(), 'journal-crashes-'));
+  const job = { ...kind };
+  for (const name of ['journal', 'tasks', 'begun', 'taken']) job[name] = join(folder, name);
+  writeFileSync(job.tasks, `${tasksOf(job).join('\n')}\n`);
+  for (const path of [job.begun, job.taken]) writeFileSync(path, '');
+  /** @type {string[]} */
+  const violations = [];
+  const report = { kills: 0, again: 0, twice: 0, refused: 0, mended: 0, violations, folder };
+  const names = new Set(allNames(job));
+  let seen = { begun: [], taken: [], settled: new Set() };
+  let startMs = 300;
+
+  /** Returns whether the job is complete. */
+  async function run({ holdsAt, ...moment } = {}) {
+    const end = await runOnce(commandOf(job), { ...job, holdsAt }, moment);
+    startMs = end.startMs ?? startMs;
+    if (end.wasKilled) report.kills++;
+    else if (end.code !== 0) violations.push(`the run ended with ${end.code}: ${end.stderr.slice(0, 2000)}`);
+    const hasJournal = existsSync(job.journal) && readFileSync(job.journal).includes('\n');
+    const before = seen;
+    seen = {
+      begun: linesOf(job.begun),
+      taken: linesOf(job.taken).map((line) => (isCommand(job) ? nameIn(line, job) : line)),
+      settled: hasJournal ? await namesIn(job.journal, job, violations) : new Set(),
+    };
+    violations.push(...afterRun(job, names, before, seen));
+    if (job.flips > 0 && hasJournal && violations.length === 0) await flipBits();
+    return !end.wasKilled;
+  }
+
+  async function flipBits() {
+    const { code, stdout, stderr } = await runOnce([FLIPS, `${random()}`], job);
+    if (code !== 0) return violations.push(`a run with a flipped bit ended with ${code}: ${stderr.slice(-2000)}`);
+    const found = JSON.parse(stdout);
+    report.refused += found.refused;
+    report.mended += found.mended;
+    violations.push(...found.violations);
+  }
+
+  function nextMoment() {
+    const [kind, share, other] = [random(), random(), random()];
+    // A consumer that awaits kills the process itself, while it is busy with its n-th new result.
+    const canHold = job.consumer !== 'subscribe' && !isCommand(job);
+    // The last kill comes so late that the pool can finish while the consumer holds its result.
+    const unsaved = names.size - new Set(seen.taken).size;
+    if (canHold && report.kills === job.kills - 1) return { holdsAt: Math.max(1, unsaved - Math.floor(share * 600)) };
+    // However late the first kill comes, the job is not complete.
+    const stuck = report.kills === 0 ? tasksOf(job).at(-1) : undefined;
+    // While the run starts and reads the journal.
+    if (kind < 0.15) return { startMs: (0.5 + share / 2) * startMs, stuck };
+    if (kind < 0.3 && canHold) return { holdsAt: 1 + Math.floor(share * 20) };
+    return { workMs: share * other * job.workMs, stuck };
+  }
+
+  for (let isComplete = false; !isComplete; ) {
+    isComplete = await run(report.kills < job.kills ? { ...nextMoment(), isGroup: random() < 0.5 } : undefined);
+    if (violations.length > 0) return report;
+  }
+  violations.push(...atEnd(job, names, seen));
+  report.again = seen.begun.length - names.size;
+  report.twice = seen.taken.length - names.size;
+  if (violations.length > 0) return report;
+  const { taken } = seen;
+  job.flips = 0;
+  await run();
+  // A child task has no fixed place in the order: it depends on when its parent was done.
+  const textOf = (saved) => (job.ordered && job.children ? saved.toSorted() : saved).join();
+  if (textOf(seen.taken) !== textOf(taken)) {
+    violations.push(
+      `another run of the complete job has changed what was saved: ${taken.length} results, then ${seen.taken.length}`,
+    );
+  }
+  if (violations.length === 0) rmSync(folder, { recursive: true, force: true });
+  return report;
+}
+
+/** What is wrong after any run. */
+function* afterRun(job, names, before, { begun, taken, settled }) {
+  for (const name of begun.slice(before.begun.length)) {
+    if (before.settled.has(name)) yield `${name} was executed again after its outcome was stored`;
+  }
+  for (const name of before.settled) if (!settled.has(name)) yield `the outcome of ${name} has left the journal`;
+  const once = new Set();
+  for (const name of taken) {
+    if (!names.has(name)) yield `the consumer got the wrong result ${name}`;
+    else if (!settled.has(name)) yield `the result of ${name} was delivered, and is not in the journal`;
+    if (once.has(name) && isCommand(job)) yield `the result of ${name} is twice in the output`;
+    once.add(name);
+  }
+}
+
+/** What is wrong after the run that has completed the job. */
+function* atEnd(job, names, { taken, settled }) {
+  const saved = new Set(taken);
+  for (const name of names) {
+    if (!settled.has(name)) yield `${name} has no outcome`;
+    if (!saved.has(name)) yield `the result of ${name} is lost: the consumer has never saved it`;
+  }
+  if (settled.size !== names.size) yield `${settled.size} outcomes of ${names.size} tasks`;
+  if (!isCommand(job)) return;
+  if (readFileSync(job.taken).at(-1) !== 0x0a) yield 'the output ends with a torn line';
+  const ofScheduler = taken.filter((name) => !name.includes('/'));
+  if (job.ordered && ofScheduler.join() !== tasksOf(job).join()) yield 'the output is not in the order of the tasks';
+}

@@ -1,0 +1,69 @@
+// Kills jobs with a journal at random moments, and checks that nothing is lost, wrong or done twice.
+//   npm run chaos:journal                                      1,000 kills, in all scenarios
+//   npm run chaos:journal -- --kills 100 --seed 5 --only iterate
+//   npm run chaos:journal -- --seed 5 --only iterate --first 3   from the third job of that scenario on
+import { parseArgs } from 'node:util';
+import { crashJob } from './crash-job.mjs';
+import { jobOf, randomFrom, SCENARIOS } from './job.mjs';
+
+function refuse(message) {
+  console.error(message);
+  process.exit(2);
+}
+
+const { values } = parseArgs({
+  options: {
+    kills: { type: 'string', default: '1000' },
+    seed: { type: 'string', default: '1' },
+    first: { type: 'string', default: '1' },
+    only: { type: 'string' },
+  },
+});
+const [kills, seed, first] = ['kills', 'seed', 'first'].map((name) => {
+  const value = Number(values[name]);
+  if (!Number.isSafeInteger(value) || value < 1) refuse(`--${name} must be a whole number from 1: got ${values[name]}`);
+  return value;
+});
+const scenarios = values.only?.split(',') ?? SCENARIOS;
+if (scenarios.some((name) => !SCENARIOS.includes(name))) {
+  refuse(`--only must be one or more of ${SCENARIOS.join(',')}: got ${values.only}`);
+}
+
+const describe = ({ scenario, consumer, size, isolation, children, byId, ordered, syncMs }) =>
+  [
+    consumer !== scenario && consumer,
+    consumer === 'program' ? `${size} at a time` : `${size} × ${isolation}`,
+    children && 'with children',
+    byId ? 'by id' : 'by number',
+    ordered && 'ordered',
+    syncMs === 'always' && 'sync always',
+  ]
+    .filter(Boolean)
+    .join(', ');
+
+const number = (value) => value.toLocaleString('en');
+const facts = ({ kills, again, twice, refused, mended }) =>
+  `${number(kills)} kills, ${number(again)} tasks begun again, ${number(twice)} results delivered again` +
+  (refused + mended > 0 ? `, ${number(refused)} flipped bits refused and ${number(mended)} mended` : '');
+
+const total = { kills: 0, again: 0, twice: 0, refused: 0, mended: 0 };
+let jobs = 0;
+for (; total.kills < kills; jobs++) {
+  const scenario = scenarios[jobs % scenarios.length];
+  const round = first + Math.floor(jobs / scenarios.length);
+  // A job is the same whichever others run. Where exactly a kill hits also depends on the machine.
+  const random = randomFrom(`${seed} ${scenario} ${round}`);
+  const job = jobOf(scenario, random);
+  // Few kills are shared among the scenarios.
+  job.kills = Math.min(job.kills, Math.ceil(kills / scenarios.length), kills - total.kills);
+  const each = await crashJob(job, random);
+  for (const name of Object.keys(total)) total[name] += each[name];
+  const progress = `${total.kills} of ${kills}, ${Math.round(performance.now() / 1000)} s`;
+  console.log(`[${progress}] ${scenario} ${round} (${describe(job)}): ${facts(each)}`);
+  if (each.violations.length === 0) continue;
+  for (const violation of each.violations.slice(0, 20)) console.log(`→ ${violation}`);
+  console.log(`FAILED: --seed ${seed} --only ${scenario} --first ${round}; what it has left: ${each.folder}`);
+  process.exit(1);
+}
+console.log(`passed: ${jobs} jobs, ${facts(total)}`);
+console.log('No result was lost or wrong, no task was a dead letter, and no output had a result twice.');

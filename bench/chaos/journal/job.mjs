@@ -1,0 +1,103 @@
+// What a job that is killed looks like. A task is its name: `t5`, or `c5/0/1` for a child task.
+import { createHash } from 'node:crypto';
+
+const pick = (random, ...choices) => choices[Math.floor(random() * choices.length)];
+
+/** Some jobs are so short that the pool is done while the consumer holds one of the first results. */
+const perhapsShort = (random) => (random() < 0.25 ? { count: 50, kills: 1 } : {});
+
+/**
+ * What each scenario changes in a job. `consumer` takes the results: see child.mjs, and `commandOf` in
+ * process.mjs. A job is killed `kills` times, each within `workMs` after the first result of its run.
+ */
+const CHANGES = {
+  subscribe: () => ({}),
+  iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
+  transform: (random) => ({
+    consumer: pick(random, 'pipeline', 'chain', 'transform', 'pipeTo'),
+    byId: true,
+    ...perhapsShort(random),
+  }),
+  mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
+  output: () => ({ consumer: 'output', byId: true, syncMs: 1000 }),
+  program: () => ({ ...CHANGES.output(), consumer: 'program', count: 300, children: false, long: 'none' }),
+  large(random) {
+    const consumer = pick(random, 'subscribe', 'iterate', 'mapAsync', 'output');
+    return { ...CHANGES[consumer](random), count: 30, children: false, long: 'all', kills: 10 };
+  },
+  // Without threads, so that the copies resume fast, and as the same job.
+  flips: () => ({ isolation: 'inline', count: 300, long: 'none', kills: 5, workMs: 60, flips: 20 }),
+};
+
+export const SCENARIOS = Object.keys(CHANGES);
+
+/** @param {string} scenario @param {() => number} random */
+export const jobOf = (scenario, random) => ({
+  scenario,
+  consumer: 'subscribe',
+  count: 2000,
+  long: 'some',
+  kills: 20,
+  workMs: 150,
+  flips: 0,
+  children: random() < 0.5,
+  size: pick(random, 1, 1, 3),
+  isolation: pick(random, 'thread', 'thread', 'process'),
+  byId: random() < 0.4,
+  ordered: random() < 0.25,
+  syncMs: random() < 0.15 ? 'always' : 1000,
+  ...CHANGES[scenario](random),
+});
+
+/** Returns random numbers from 0 to 1 that are the same for the same seed. @param {string} seed */
+export function randomFrom(seed) {
+  let count = 0;
+  return () => createHash('sha256').update(`${seed} ${count++}`).digest().readUInt32BE() / 2 ** 32;
+}
+
+/** How long a task runs. */
+export const ranMs = (name) => ((name.length * 7 + name.charCodeAt(0)) % 5) / 8;
+
+/** Tasks whose name begins with `c` have child tasks, and some of these as well. */
+export function childrenOf(name) {
+  const [first, ...rest] = name.split('/');
+  if (!first.startsWith('c') || rest.length > 1 || Number(first.slice(1)) % 3 !== 0) return [];
+  return [`${name}/0`, `${name}/1`].slice(0, 2 - rest.length);
+}
+
+export const numberOf = (name) => Number(/\d+/.exec(name)?.[0]);
+
+/** The result as text. Long ones give a kill the time to tear a write. */
+export function textOf(name, { long }) {
+  const isLong = long === 'all' || (long === 'some' && numberOf(name) % 197 === 0);
+  return `${name}:`.padEnd(isLong ? (long === 'all' ? 2 ** 20 : 300_000) : 2 * name.length + 1, name);
+}
+
+/** Every other result of 1 MB is bytes, unless it is printed. */
+export function resultOf(name, job) {
+  const text = textOf(name, job);
+  return job.long === 'all' && job.consumer !== 'output' && numberOf(name) % 2 === 1 ? Buffer.from(text) : text;
+}
+
+/** Returns the name of the task that has this result. If there is none, it is a text that no task has as its name. */
+export function nameIn(result, job) {
+  const text = result instanceof Uint8Array ? Buffer.from(result).toString() : String(result);
+  const name = text.slice(0, text.indexOf(':'));
+  return text === textOf(name, job) ? name : `${JSON.stringify(text.slice(0, 40))} (${text.length} characters)`;
+}
+
+export const tasksOf = ({ count, children }) => Array.from({ length: count }, (_, n) => `${children ? 'c' : 't'}${n}`);
+
+/** The names of all tasks, with those that are found on the way. */
+export function allNames(job) {
+  const names = tasksOf(job);
+  for (const name of names) names.push(...childrenOf(name));
+  return names;
+}
+
+/** The scheduler of a job, and the options that say which task is which. */
+export function streamOf(job) {
+  const tasks = tasksOf(job);
+  const { byId, ordered } = job;
+  return byId ? { scheduler: tasks, id: (name) => name, ordered } : { scheduler: (from) => tasks.slice(from), ordered };
+}

@@ -1,0 +1,75 @@
+// Starts the processes of a job, and kills them.
+import { spawn } from 'node:child_process';
+import { statSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+const at = (path) => fileURLToPath(new URL(path, import.meta.url));
+const POLL_MS = 4;
+/** A process hangs if it is still there after so many looks: a minute, without time in which this one was stopped. */
+const MOST_POLLS = 60_000 / POLL_MS;
+
+/** Whether the job is run by `rearguard run`, which writes the results themselves to the file `taken`. */
+export const isCommand = ({ consumer }) => consumer === 'output' || consumer === 'program';
+
+/** The arguments of Node for a run of the job. */
+export function commandOf(job) {
+  if (!isCommand(job)) return [at('child.mjs')];
+  const run = [at('../../../dist/node/command/rearguard.js'), 'run', '--size', `${job.size}`];
+  run.push('--journal', job.journal, '--resume', '--output', job.taken, ...(job.ordered ? ['--ordered'] : []));
+  if (job.consumer === 'output')
+    return [...run, '--lines', '--isolation', job.isolation, at('job.worker.mjs'), job.tasks];
+  // It prints in two pieces, which must stay together.
+  const script = 'echo "$1" >> "$0"; [ "$1" != "$CRASH_STUCK" ] || sleep 60; printf "$1:"; echo "$1"';
+  return [...run, job.tasks, '--', 'sh', '-c', script, job.begun, '{}'];
+}
+
+/**
+ * Runs Node until it ends or is killed: `startMs` after its start, or `workMs` after it has saved its first result. In the
+ * answer, `startMs` is how long that took. No kill waits for the start of a task: it would look like the fault of that task.
+ *
+ * @param {{ startMs?: number, workMs?: number, stuck?: string, isGroup?: boolean }} moment - `stuck` is a task that takes a
+ * minute. `isGroup`: the kill also hits the processes that the run has started. Otherwise they must end by themselves.
+ */
+export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = false } = {}) {
+  const progress = () => statSync(job.taken).size;
+  const before = progress();
+  const startedAt = performance.now();
+  // Extra certificates make each start slower.
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: '', CRASH_JOB: JSON.stringify(job), CRASH_STUCK: stuck };
+  const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+  const end = { code: undefined, wasKilled: false, stdout: '', stderr: '', startMs: undefined };
+  for (const name of ['stdout', 'stderr']) child[name].setEncoding('utf8').on('data', (text) => (end[name] += text));
+  let isMoment = job.holdsAt !== undefined;
+  const kill = (isAll) => {
+    try {
+      if (isAll) process.kill(-child.pid, 'SIGKILL');
+    } catch {
+      // All have ended.
+    }
+    child.kill('SIGKILL');
+  };
+  const killNow = () => {
+    isMoment = true;
+    kill(isGroup);
+  };
+  const timers = startMs === undefined ? [] : [setTimeout(killNow, startMs)];
+  let polls = 0;
+  const poll = () => {
+    if (++polls === MOST_POLLS) {
+      kill(true);
+      for (const stream of [child.stdout, child.stderr]) stream.destroy();
+    }
+    if (end.startMs !== undefined || progress() === before) return;
+    end.startMs = performance.now() - startedAt;
+    if (workMs !== undefined) timers.push(setTimeout(killNow, workMs));
+  };
+  timers.push(setInterval(poll, POLL_MS));
+  return new Promise((resolve, reject) => {
+    // Not on exit: a process of the run that is still there may write to the files.
+    child.on('error', reject).on('close', (code, signal) => {
+      for (const timer of timers) clearTimeout(timer);
+      if (polls >= MOST_POLLS) resolve({ ...end, code: 'a hang' });
+      else resolve({ ...end, code: code ?? signal, wasKilled: signal === 'SIGKILL' && isMoment });
+    });
+  });
+}

@@ -1,3 +1,0 @@
-import { exposeSolver } from '../dist/node/worker.js';
-
-export default exposeSolver((value) => value);

@@ -1,3 +1,0 @@
-import workerpool from 'workerpool';
-
-workerpool.worker({ addOne: (n) => n + 1 });

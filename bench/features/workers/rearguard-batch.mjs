@@ -1,3 +1,0 @@
-import { exposeBatchSolver } from '../../../dist/node/worker.js';
-
-export default exposeBatchSolver((tasks) => tasks.map(() => tasks.length));

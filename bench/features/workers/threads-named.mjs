@@ -1,4 +1,0 @@
-import { expose } from 'threads/worker';
-import { solve } from '../solve.mjs';
-
-expose({ other: () => ({}), solve });

@@ -1,1 +1,0 @@
-import '../../dist/node/index.js';

@@ -1,3 +1,0 @@
-import { exposeSolver } from '../../dist/node/worker.js';
-
-exposeSolver((n) => n + 1);

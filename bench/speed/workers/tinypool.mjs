@@ -1,4 +1,0 @@
-import { Tinypool } from 'tinypool';
-import { solverOf } from '../solvers.mjs';
-
-export default solverOf(Tinypool.move);

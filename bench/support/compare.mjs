@@ -1,0 +1,24 @@
+import { writeFileSync } from 'node:fs';
+import { availableParallelism, cpus } from 'node:os';
+import { parseOptions } from './options.mjs';
+import { conditionsOf, printLoad } from './print.mjs';
+import { measureLoad } from './rounds.mjs';
+
+/**
+ * Runs each selected load with each contestant, and prints a table per load.
+ *
+ * @param {URL} child the script that takes one measurement: `child <load> <pool> <scale>`
+ */
+export async function compare(child, allLoads, args) {
+  const { loads, save, ...options } = parseOptions(args, allLoads);
+  const model = cpus()[0]?.model.trim() ?? 'unknown CPU';
+  const report = { node: process.version, cores: availableParallelism(), model, ...options, loads: [] };
+  console.log(`${conditionsOf(report)}\n`);
+  for (const load of loads) {
+    const measured = { name: load.name, title: load.title, rows: await measureLoad(child, load, options) };
+    report.loads.push(measured);
+    printLoad(measured);
+    if (measured.rows.some(({ error }) => error)) process.exitCode = 1;
+  }
+  if (save) writeFileSync(save, `${JSON.stringify(report, null, 1)}\n`);
+}

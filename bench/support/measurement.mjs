@@ -1,0 +1,25 @@
+import { existsSync, readFileSync } from 'node:fs';
+
+const SCHEDSTAT = '/proc/thread-self/schedstat';
+
+const totalMs = ({ user, system }) => (user + system) / 1000;
+
+/** The CPU time of this thread. Requires Linux, or Node 22.19 or later; otherwise NaN. */
+function threadCpuMs() {
+  if (process.threadCpuUsage) return totalMs(process.threadCpuUsage());
+  return existsSync(SCHEDSTAT) ? Number.parseInt(readFileSync(SCHEDSTAT, 'utf8'), 10) / 1e6 : Number.NaN;
+}
+
+const readClocks = () => ({ ms: performance.now(), mainMs: threadCpuMs(), cpuMs: totalMs(process.cpuUsage()) });
+
+/** Returns a function that reads the elapsed time, and the CPU time of the main thread and of the process. */
+export function startClocks() {
+  const start = readClocks();
+  return () => Object.fromEntries(Object.entries(readClocks()).map(([name, value]) => [name, value - start[name]]));
+}
+
+/** Sends the measurements and the peak memory to the parent process, and exits. */
+export function report(measured) {
+  const peakMb = process.resourceUsage().maxRSS / 1024;
+  process.stdout.write(JSON.stringify({ ...measured, peakMb }), () => process.exit());
+}

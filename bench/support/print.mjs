@@ -1,0 +1,48 @@
+import Table from 'cli-table3';
+import { has, summary, versusBestPeer } from './statistics.mjs';
+
+const COLUMNS = {
+  ms: 'time, ms',
+  mainMs: 'main thread CPU, ms',
+  cpuMs: 'total CPU, ms',
+  blockMs: 'longest block, ms',
+  peakMb: 'peak memory, MB',
+};
+
+const rounded = (number) => (number < 9.95 ? number.toFixed(1) : Math.round(number).toLocaleString('en'));
+
+export const formatRatio = (ratio) => `${ratio.toFixed(ratio < 9.95 ? 2 : 1)} ×`;
+
+export const medianOf = (row, metric) => (has(row, metric) ? rounded(summary(row, metric).median) : '');
+
+function timeRangeOf(row) {
+  if (row.results.length < 2) return '';
+  const { min, max } = summary(row, 'ms');
+  return `${rounded(min)}–${rounded(max)}`;
+}
+
+/** Prints each contestant's medians, rearguard's ratios to the best peer, and any errors. */
+export function printLoad({ name, title, rows }) {
+  const metrics = Object.keys(COLUMNS).filter((metric) => rows.some((row) => has(row, metric)));
+  const head = ['', ...metrics.map((metric) => COLUMNS[metric]), 'time, min–max'];
+  const table = new Table({
+    head,
+    colAligns: head.map((_, index) => (index === 0 ? 'left' : 'right')),
+    style: { head: [], border: [], compact: true },
+  });
+  for (const row of rows) table.push([row.label, ...metrics.map((metric) => medianOf(row, metric)), timeRangeOf(row)]);
+
+  const ours = rows.find((row) => row.name === 'rearguard');
+  const comparisons = metrics.map((metric) => versusBestPeer(rows, ours, metric));
+  if (comparisons.some(Boolean))
+    table.push(['rearguard / best peer', ...comparisons.map((each) => (each ? formatRatio(each.ratio) : '')), '']);
+
+  console.log(`${name}: ${title}\n${table}`);
+  for (const { label, error } of rows) if (error) console.log(`${label} failed: ${error}`);
+  console.log();
+}
+
+export const conditionsOf = ({ node, cores, model, rounds, scale }) =>
+  `Node ${node}, ${cores} cores (${model}), 2 workers. ` +
+  `${rounds === 1 ? 'One run' : `Medians of ${rounds} runs`} per pool` +
+  `${scale === 1 ? '' : `, with ${scale} × the tasks`}.`;
