@@ -75,8 +75,8 @@ const PARTS = [
   // The page of rearguard/report, in one piece: it needs no network.
   {
     ...COMMON,
-    input: 'scripts/report-page/page.mjs',
-    plugins: [pageAsText('scripts/report-page/page.css')],
+    input: 'src/addons/monitor/report/page/page.mjs',
+    plugins: [pageAsText('src/addons/monitor/report/page/page.css')],
     output: { dir: 'dist/report', format: 'iife', minify: true, comments: false },
   },
 ];

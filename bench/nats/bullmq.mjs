@@ -1,6 +1,6 @@
 // Runs BullMQ on Redis: adds jobs in batches with `addBulk` and takes results from the event stream.
 import { Queue, QueueEvents } from 'bullmq';
-import { startRedis } from '../../scripts/redis-server.mjs';
+import { startRedis } from '../../test/support/redis-server.mjs';
 import { startHost } from './host-process.mjs';
 
 const HOST = new URL('./bullmq-host.mjs', import.meta.url);

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { findNatsServer, NO_SERVER } from '../../scripts/nats-server.mjs';
-import { NO_REDIS, redisVersion } from '../../scripts/redis-server.mjs';
+import { NO_REDIS, redisVersion } from '../../test/support/redis-server.mjs';
 import { bare } from './bare.mjs';
 import { printNats } from './print.mjs';
 import { rearguard } from './rearguard.mjs';

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { findBrowser, withoutBrowser } from '../../scripts/browsers.mjs';
+import { findBrowser, withoutBrowser } from '../support/browsers.mjs';
 import { findPostgreSql, findRabbitMq } from './brokers/installed.mjs';
 import { APPS, copyApp } from './frameworks/app-copies.mjs';
 

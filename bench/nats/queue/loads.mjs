@@ -2,7 +2,7 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { openNatsQueue } from '../../../dist/node/nats.js';
-import { startRedis } from '../../../scripts/redis-server.mjs';
+import { startRedis } from '../../../test/support/redis-server.mjs';
 import { startHost } from '../host-process.mjs';
 import { openSite } from '../site.mjs';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { Redis } from 'ioredis';
 import { Client } from 'pg';
-import { startRedis } from '../../../scripts/redis-server.mjs';
 import { ROOT } from '../../support/programs.js';
+import { startRedis } from '../../support/redis-server.mjs';
 import { waitUntil } from '../../support/wait-for.js';
 import { type Server, startPostgreSql, startRabbitMq } from './servers.js';
 

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { BrowserName } from '../../../scripts/browsers.mjs';
+import type { BrowserName } from '../../support/browsers.mjs';
 import { ROOT, type Served, serveExample } from './support/app.js';
 import { BROWSERS, startBrowser } from './support/browsers.js';
 

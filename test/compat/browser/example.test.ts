@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { BrowserName } from '../../../scripts/browsers.mjs';
+import type { BrowserName } from '../../support/browsers.mjs';
 import { type Served, serveExample, serveExampleDev } from './support/app.js';
 import { BROWSERS, startBrowser } from './support/browsers.js';
 

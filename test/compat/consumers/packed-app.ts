@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { RUNTIMES } from '../../../scripts/runtimes.mjs';
 import { ROOT } from '../../support/programs.js';
+import { RUNTIMES } from '../../support/runtimes.mjs';
 import { run } from './build-app.js';
 
 export const EXAMPLES: string = join(ROOT, 'test/compat/packagers');

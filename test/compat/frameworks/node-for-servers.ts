@@ -1,4 +1,4 @@
-import { RUNTIMES } from '../../../scripts/runtimes.mjs';
+import { RUNTIMES } from '../../support/runtimes.mjs';
 
 /** Astro needs the latest version of all: 22.23.4. */
 const isNew = process.versions.node.localeCompare('22.23.4', 'en', { numeric: true }) >= 0;

@@ -1,4 +1,4 @@
-import { RUNTIMES } from '../../../scripts/runtimes.mjs';
+import { RUNTIMES } from '../../support/runtimes.mjs';
 
 const BLOCK = /(<!-- abilities: begin[^\n]*-->\n)[\s\S]*?(<!-- abilities: end -->)/;
 

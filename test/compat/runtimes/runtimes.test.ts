@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import pLimit from 'p-limit';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUNTIMES } from '../../../scripts/runtimes.mjs';
+import { RUNTIMES } from '../../support/runtimes.mjs';
 import { uninstallPackage } from '../package/install-package.js';
 import { withAbilities } from './ability-table.js';
 import { installSuite, type Part, type Run, runPromises, SUITE } from './run-promises.js';

@@ -1,6 +1,6 @@
 import { delimiter } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { findBrowser, withoutBrowser } from '../../../scripts/browsers.mjs';
+import { findBrowser, withoutBrowser } from '../../support/browsers.mjs';
 
 const runnable = process.execPath;
 

@@ -1,5 +1,5 @@
 import { type Browser, chromium, firefox } from 'playwright-core';
-import { type BrowserName, findBrowser, withoutBrowser } from '../../../../scripts/browsers.mjs';
+import { type BrowserName, findBrowser, withoutBrowser } from '../../../support/browsers.mjs';
 
 const CHROMIUM_FLAGS = [
   '--headless',

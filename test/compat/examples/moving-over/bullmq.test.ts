@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { openPool, type WorkerInput } from 'rearguard';
 import { expect, onTestFinished, test } from 'vitest';
-import { startRedis } from '../../../../scripts/redis-server.mjs';
 import { withCommand } from '../../../support/command.js';
 import { newProject, ROOT, runExample, start } from '../../../support/programs.js';
+import { startRedis } from '../../../support/redis-server.mjs';
 
 async function redisUrl(): Promise<string> {
   const redis = await startRedis();

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-const FOLDER = fileURLToPath(new URL('../test/compat/runtimes/', import.meta.url));
+const FOLDER = fileURLToPath(new URL('../compat/runtimes/', import.meta.url));
 
 const versions = JSON.parse(readFileSync(`${FOLDER}package.json`, 'utf8')).devDependencies;
 const file = (path) => `${FOLDER}node_modules/${path}`;
