@@ -89,7 +89,6 @@ const PACKAGE = [
       ...sources(ENTRIES.filter((name) => name !== 'worker')),
       'command/rearguard': 'src/addons/command/rearguard.ts',
       'command/rearguard-host': 'src/addons/command/rearguard-host.ts',
-      'command/launcher': 'src/addons/command/exec/launcher.ts',
       'peers/opentelemetry': 'src/addons/monitor/otel/installed-api.ts',
       'peers/nats-client': 'src/addons/nats/client/installed-client.ts',
       'peers/nats-jetstream': 'src/addons/nats/client/installed-jetstream.ts',

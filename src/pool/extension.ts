@@ -34,7 +34,6 @@ export type { MemberHandle } from '../quorum/quorum-members.js';
 export { makeSink, type ResultConsumer } from '../results/make-sink.js';
 export { orderedSink } from '../results/ordered-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
-export { RetryAfterError } from '../worker/retry-after-error.js';
 export { selectSolver } from '../worker/select-solver.js';
 export { windowSolver } from '../worker/window-solver.js';
 export { ADDONS, type DuplicateQueue, Duplicates, KeyPolicy } from './addons/eager-addons.js';

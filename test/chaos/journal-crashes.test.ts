@@ -10,7 +10,6 @@ it.each([
   ['transform', {}],
   ['mapAsync', {}],
   ['output', {}],
-  ['program', { count: 40 }],
   ['large', { count: 8 }],
   ['flips', { count: 100, kills: 1, flips: 12 }],
 ])('a job that is killed again and again loses nothing and gives nothing wrong: %s %j', async (scenario, changes) => {

@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,12 +12,6 @@ import { waitFor } from '../support/wait-for.js';
 const linesIn = (folder: string, file: string): string[] =>
   existsSync(join(folder, file)) ? readFileSync(join(folder, file), 'utf8').split('\n').slice(0, -1) : [];
 
-/** Those that have ended and wait for their parent do not count. */
-const alive = (pids: readonly string[]): string[] =>
-  String(spawnSync('ps', ['-o', 'stat=,pid=', '-p', pids.join()]).stdout)
-    .split('\n')
-    .filter((line) => /^\s*[^\sZ]/.test(line));
-
 const waitsFor = (file: string): string => `until [ -e ${file} ]; do sleep 0.02; done`;
 
 /** Starts the command as a terminal does: as the leader of a process group. */
@@ -27,41 +21,6 @@ function startInGroup(args: readonly string[], input: string, cwd: string) {
   child.stdin.end(input);
   return { child, ending: endOf(child), signal: (name: string) => process.kill(-(child.pid as number), name) };
 }
-
-describe('no command outlives rearguard run', () => {
-  /** Neither this shell nor its child ends on SIGTERM. */
-  const STUBBORN = 'trap "" TERM; sleep 1000 & echo $$,$! >> pids; wait; : {}';
-
-  it.each(['SIGTERM', 'SIGKILL'])('after Ctrl-C and %s', async (second) => {
-    const folder = temporaryFolder();
-    const { child, ending, signal } = startInGroup(['-j2', '--shell', '--', STUBBORN], 'a\nb\n', folder);
-    await waitFor(() => expect(linesIn(folder, 'pids')).toHaveLength(2));
-    signal('SIGINT');
-    await once(child.stderr, 'data');
-    expect(alive(linesIn(folder, 'pids'))).toHaveLength(4);
-    signal(second);
-    await ending;
-    expect(alive(linesIn(folder, 'pids'))).toEqual([]);
-  });
-
-  it('after its time limit, also in another process group', async () => {
-    const folder = temporaryFolder();
-    const script = 'timeout 1000 sleep 1000 & echo $$,$! >> pids; wait; : {}';
-    const { code, stderr } = await runCommand(['run', '--timeout', '1500ms', '--shell', '--', script], 'a', folder);
-    expect({ code, stderr }).toEqual({
-      code: 1,
-      stderr: 'rearguard run: "a": ran longer than its timeout of 1500 ms\n',
-    });
-    expect(linesIn(folder, 'pids')).toHaveLength(1);
-    expect(alive(linesIn(folder, 'pids'))).toEqual([]);
-  });
-
-  it('if its program has left it running', async () => {
-    const { code, stdout, stderr } = await runCommand(['run', '--shell', '--', 'sleep {} & echo $!'], '1000');
-    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.stringContaining('has left running') });
-    expect(alive([stdout.trim()])).toEqual([]);
-  });
-});
 
 describe('a signal loses nothing', () => {
   const worker = fileURLToPath(fixture('starts-shell.worker.mjs'));
@@ -94,10 +53,10 @@ describe('a signal loses nothing', () => {
     await expectAllDone(folder, args, input, await ending);
   });
 
-  it('if a service manager signals the commands as well', async () => {
+  it('if a service manager signals a child process of a worker first', async () => {
     const folder = temporaryFolder();
-    const args = ['-j2', ...journal, '--shell', '--', `${wait}; echo {}`];
-    const input = 'done\n'.repeat(4);
+    const args = [worker, '--lines', '-j2', ...journal];
+    const input = `${wait}\n`.repeat(4);
     const { ending, signal } = startInGroup(args, input, folder);
     await waitFor(() => expect(linesIn(folder, 'pids')).toHaveLength(2));
     process.kill(Number(linesIn(folder, 'pids')[0]), 'SIGTERM');

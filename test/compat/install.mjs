@@ -20,7 +20,7 @@ const NEEDS = {
   clients: { packages: ['clients'] },
   consumers: { packages: ['consumers', 'runtimes'], system: ['linux', 'chromium'] },
   docs: {},
-  examples: { system: ['redis-server', 'parallel', 'jq'] },
+  examples: { system: ['redis-server', 'jq'] },
   frameworks: { packages: ['runtimes'], apps: APPS, system: ['linux', 'chromium'] },
   package: {},
   runtimes: { packages: ['runtimes'], system: ['linux'] },
@@ -33,16 +33,14 @@ const SYSTEM = {
   'redis-server': () => withoutProgram('redis-server', 'Redis'),
   'rabbitmq-server': () => !findRabbitMq() && withoutPackage('rabbitmq-server'),
   postgresql: () => !findPostgreSql() && withoutPackage('postgresql'),
-  parallel: () => withoutProgram('parallel', 'GNU parallel'),
   jq: () => withoutProgram('jq', 'jq'),
   linux: () =>
     !(process.arch === 'x64' && existsSync('/lib64/ld-linux-x86-64.so.2')) &&
     'Linux x64 with glibc is needed for the packages of Node, Bun and Deno. Use a container, such as node:20.',
 };
 
-/** It must also say its name, because another package has a `parallel`, too. */
 const withoutProgram = (program, name) =>
-  !spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout?.includes(name) &&
+  spawnSync(program, ['--version']).status !== 0 &&
   `${name} is needed, but it is not on the PATH. Install it (Debian: apt-get install ${program}).`;
 
 const withoutPackage = (name) =>

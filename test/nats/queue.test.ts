@@ -198,7 +198,7 @@ describe('a queue', () => {
     expect(JSON.parse((await queue('dead')).stdout)).toMatchObject({ task: 'throw', error: { name: 'RangeError' } });
     expect((await queue('retry')).stdout).toBe('1 added again\n');
     await queue('add', 'two words\n', '--lines');
-    expect(await run('-k', '--', 'echo', '{}')).toMatchObject({ code: 0, stdout: '"throw"\ntwo words\n' });
+    expect(await run(WORKER, '--lines', '--ordered')).toMatchObject({ code: 0, stdout: '"throw"\ntwo words\n' });
     expect(JSON.parse((await queue('status')).stdout)).toEqual(EMPTY);
   });
 

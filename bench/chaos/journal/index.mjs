@@ -32,7 +32,7 @@ if (scenarios.some((name) => !SCENARIOS.includes(name))) {
 const describe = ({ scenario, consumer, size, isolation, children, byId, ordered, syncMs }) =>
   [
     consumer !== scenario && consumer,
-    consumer === 'program' ? `${size} at a time` : `${size} × ${isolation}`,
+    `${size} × ${isolation}`,
     children && 'with children',
     byId ? 'by id' : 'by number',
     ordered && 'ordered',

@@ -20,7 +20,6 @@ const CHANGES = {
   }),
   mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   output: () => ({ consumer: 'output', byId: true, syncMs: 1000 }),
-  program: () => ({ ...CHANGES.output(), consumer: 'program', count: 300, children: false, long: 'none' }),
   large(random) {
     const consumer = pick(random, 'subscribe', 'iterate', 'mapAsync', 'output');
     return { ...CHANGES[consumer](random), count: 30, children: false, long: 'all', kills: 10 };

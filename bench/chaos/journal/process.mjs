@@ -9,18 +9,14 @@ const POLL_MS = 4;
 const MOST_POLLS = 60_000 / POLL_MS;
 
 /** Whether the job is run by `rearguard run`, which writes the results themselves to the file `taken`. */
-export const isCommand = ({ consumer }) => consumer === 'output' || consumer === 'program';
+export const isCommand = ({ consumer }) => consumer === 'output';
 
 /** The arguments of Node for a run of the job. */
 export function commandOf(job) {
   if (!isCommand(job)) return [at('child.mjs')];
   const run = [at('../../../dist/node/command/rearguard.js'), 'run', '--size', `${job.size}`];
   run.push('--journal', job.journal, '--resume', '--output', job.taken, ...(job.ordered ? ['--ordered'] : []));
-  if (job.consumer === 'output')
-    return [...run, '--lines', '--isolation', job.isolation, at('job.worker.mjs'), job.tasks];
-  // It prints in two pieces, which must stay together.
-  const script = 'echo "$1" >> "$0"; [ "$1" != "$CRASH_STUCK" ] || sleep 60; printf "$1:"; echo "$1"';
-  return [...run, job.tasks, '--', 'sh', '-c', script, job.begun, '{}'];
+  return [...run, '--lines', '--isolation', job.isolation, at('job.worker.mjs'), job.tasks];
 }
 
 /**

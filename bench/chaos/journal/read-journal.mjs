@@ -10,8 +10,7 @@ export async function namesIn(path, job, violations) {
       names.add(task);
       const name = nameIn(results[0], job);
       if (status === 'failed') violations.push(`${task} is a dead letter: ${history.at(-1).error.message}`);
-      // The result of a program has a form of its own. It is checked in the output.
-      else if (name !== task && job.consumer !== 'program') violations.push(`${task} has the wrong result ${name}`);
+      else if (name !== task) violations.push(`${task} has the wrong result ${name}`);
     }
   } catch (error) {
     violations.push(`the journal cannot be read: ${error.message}`);

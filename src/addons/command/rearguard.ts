@@ -5,7 +5,6 @@ import { packageVersion } from './command-line.js';
 
 const HELP = `rearguard COMMAND
 
-  run -- PROGRAM ARG… runs a command for each line, like xargs
   run WORKER [FILE…]  solves tasks, one a line, from files or standard input
   journal FILE        tells what a journal of run holds
   queue add NAME      fills a queue on NATS; also status, dead, retry, discard

@@ -219,9 +219,6 @@ describe('without the packages that an optional part needs', () => {
     const args = ['run', 'solve.worker.mjs', 'tasks.ndjson', '--ordered', '--report', 'run.html'];
     expect(await run('npx', '--no-install', 'rearguard', ...args)).toBe('9\n16');
     expect(readFileSync(join(home, 'run.html'), 'utf8')).toContain('</html>');
-    expect(await run('npx', '--no-install', 'rearguard', 'run', '-k', 'tasks.ndjson', '--', 'echo', '<{}>')).toBe(
-      '<3>\n<4>',
-    );
   });
 
   test('a bundle for Node includes them', async () => {

@@ -46,8 +46,8 @@ describe('a file that a resumed run appends to', () => {
     expect(resumed(12, 'on')).toBe('old\none\ntwo\non\nthree\n');
   });
 
-  it('puts no line break between bytes', () => {
-    expect(resumed(4, 'a', Buffer.from('b'))).toBe('old\nab');
+  it('also starts a new line for a result that is bytes', () => {
+    expect(resumed(4, 'a', Buffer.from('b\n'))).toBe('old\na\nb\n');
   });
 });
 

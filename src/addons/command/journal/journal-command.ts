@@ -8,8 +8,6 @@ import { type JournalContent, readFailed, readJournal } from '../../journal/read
 import { withPlace } from '../../monitor/report/error-place.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
-import type { Output } from '../exec/launchers.js';
-import { isOutput } from '../exec/print-output.js';
 import { helpOf, parseCommandLine, toggle } from '../flags.js';
 import { jsonLine, plainLine, taskLine } from '../run/json-line.js';
 
@@ -52,15 +50,15 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
 }
 
 /** Writes lines, as fast as they are read. */
-async function print(lines: Iterable<Line> | AsyncIterable<Line | Output>): Promise<void> {
+async function print(lines: Iterable<Line> | AsyncIterable<Line>): Promise<void> {
   await pipeline(
     async function* () {
       let text = '';
       for await (const line of lines) {
         if (typeof line === 'string') text += `${line}\n`;
         else {
-          yield Buffer.concat([Buffer.from(text), isOutput(line) ? line.stdout : line]);
-          text = isOutput(line) ? '' : '\n';
+          yield Buffer.concat([Buffer.from(text), line]);
+          text = '\n';
         }
         if (text.length < CHUNK) continue;
         yield text;
@@ -73,9 +71,8 @@ async function print(lines: Iterable<Line> | AsyncIterable<Line | Output>): Prom
   );
 }
 
-async function* results(journal: JournalContent, textOf: (result: unknown) => Line): AsyncGenerator<Line | Output> {
-  for await (const { task, results } of journal)
-    for (const result of results) yield* isOutput(result) ? [result] : lineOf(result, task, textOf);
+async function* results(journal: JournalContent, textOf: (result: unknown) => Line): AsyncGenerator<Line> {
+  for await (const { task, results } of journal) for (const result of results) yield* lineOf(result, task, textOf);
 }
 
 async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => Line): AsyncGenerator<Line> {

@@ -2,18 +2,17 @@ import { once } from 'node:events';
 import process from 'node:process';
 import type { NatsQueue } from '../../nats/queue/queue-types.js';
 import { asText, UsageError, wholeNumber } from '../command-line.js';
-import { type RawText, rawBytes, rawText } from '../exec/raw-text.js';
 import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS } from '../host/connection-flags.js';
 import { printFailure } from '../print-failure.js';
 import { checkInputs, STDIN } from '../run/input-files.js';
-import { jsonLine } from '../run/json-line.js';
+import { jsonLine, rawText } from '../run/json-line.js';
 import { parseJson } from '../run/parse-json.js';
 import { TaskReader } from '../run/task-reader.js';
 
 const FLAGS = {
   nats: flag(asText, 'URL', 'the server (default nats://127.0.0.1:4222)'),
-  lines: toggle('add: plain lines instead of JSON, as for a PROGRAM'),
+  lines: toggle('add: plain lines instead of JSON'),
   replicas: flag(wholeNumber, 'N', 'copies in a cluster, if the queue is new (default 1)'),
   ...CONNECTION_FLAGS,
   help: toggle(),
@@ -47,7 +46,7 @@ const eachLetter =
 const ACTIONS: Readonly<Record<string, Action>> = {
   async add(queue, files, lines) {
     checkInputs(files);
-    const format = { lines, separator: lines ? 0x0a : undefined, key: undefined, priority: undefined, id: undefined };
+    const format = { lines, key: undefined, priority: undefined, id: undefined };
     const tasks = new TaskReader(files.length > 0 ? files : [STDIN], format, {
       begun: () => undefined,
       room: () => undefined,
@@ -83,7 +82,7 @@ export async function queueCommand(args: readonly string[]): Promise<void> {
     const { openNatsQueue } = await import('../../nats/queue/open-nats-queue.js');
     const utf8 = new TextDecoder('utf-8', { fatal: true });
     const codec = {
-      encode: (task: unknown) => (lines ? rawBytes(task as RawText) : jsonLine(task)),
+      encode: (task: unknown) => (lines ? (task as string) : jsonLine(task)),
       decode: (body: Uint8Array) => parseJson(utf8.decode(body)),
     };
     const queue = openNatsQueue({ connection: connectionOptions(nats, given, process.env), name, replicas, codec });

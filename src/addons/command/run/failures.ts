@@ -1,9 +1,7 @@
-import { Buffer } from 'node:buffer';
 import { closeSync, fstatSync, ftruncateSync, openSync, realpathSync, statSync, unlinkSync } from 'node:fs';
 import type { DeadLetter } from '../../../base/contract/outcome.js';
 import { errorPlace, withPlace } from '../../monitor/report/error-place.js';
 import { UsageError } from '../command-line.js';
-import { type RawText, rawBytes } from '../exec/raw-text.js';
 import { STDIN } from './input-files.js';
 import { jsonLine, noJsonError, plainError, taskLine } from './json-line.js';
 import { AppendedFile, type OutputFile, ReplayedFile } from './output-files.js';
@@ -30,14 +28,11 @@ export class Failures {
   private readonly withOutcomes: boolean;
   private readonly file: DeadFile | undefined;
   private readonly journal: RunArguments['journal'];
-  /** Set for commands. Their dead letters are the lines as they came, so stderr has to name each failure. */
-  private readonly separator: number | undefined;
 
   /** @throws UsageError: the file cannot be written. */
   constructor(screen: RunScreen, given: RunArguments) {
     const { outcomes, dead, journal } = given;
     this.screen = screen;
-    this.separator = given.separator;
     this.allAre = given.queue
       ? `rearguard queue dead ${given.queue.name} prints them all`
       : '--dead FILE keeps them all';
@@ -66,7 +61,7 @@ export class Failures {
     | Promise<void>
     | undefined {
     const text = taskLine(task);
-    return this.add(text, error, letter(text, error, attempts, history?.at(-1)?.host), task);
+    return this.add(text, error, letter(text, error, attempts, history?.at(-1)?.host));
   }
 
   /** The task was solved, but its result cannot be written. The promise resolves once that is told. */
@@ -81,7 +76,7 @@ export class Failures {
   /** Keeps tasks that were read and not solved, because the run was interrupted. With a journal, the next run solves them. */
   givenUp(tasks: readonly unknown[], error: Error): void {
     if (this.file === undefined || this.journal) return;
-    for (const task of tasks) this.keep(letter(taskLine(task), error, 0), task);
+    for (const task of tasks) this.keep(letter(taskLine(task), error, 0));
   }
 
   /** The run is complete. */
@@ -92,29 +87,23 @@ export class Failures {
   close(): void {
     this.file?.close();
     const unnamed = this.count - MOST_NAMED;
-    if (unnamed > 0 && this.separator === undefined) {
+    if (unnamed > 0) {
       const hint = this.file === undefined ? `; ${this.allAre}` : '';
       this.screen.messages.line(`rearguard run: ${unnamed.toLocaleString('en-US')} more failed${hint}`);
     }
   }
 
-  private add(what: string, error: Error, record: string, task?: unknown): Promise<void> | undefined {
+  private add(what: string, error: Error, record: string): Promise<void> | undefined {
     this.count++;
     const { name, message } = plainError(error);
-    // The last lines of a command are printed already.
-    if (this.separator !== undefined)
-      this.screen.messages.line(`rearguard run: ${short(what)}: ${message.split('\n')[0]}`);
-    else if (this.count <= MOST_NAMED)
+    if (this.count <= MOST_NAMED)
       this.screen.messages.line(`rearguard run: ${short(what)}: ${withPlace(`${name}: ${message}`, error)}`);
-    this.keep(record, task);
+    this.keep(record);
     return this.withOutcomes ? this.screen.results.line(record) : undefined;
   }
 
-  private keep(text: string, task: unknown): void {
-    const { separator } = this;
-    this.file?.write(
-      separator === undefined ? `${text}\n` : Buffer.concat([rawBytes(task as RawText), Buffer.of(separator)]),
-    );
+  private keep(record: string): void {
+    this.file?.write(`${record}\n`);
   }
 }
 

@@ -35,7 +35,7 @@ export function checkInputs(files: readonly string[]): void {
  */
 export function checkWorkerFile(worker: URL): void {
   if (worker.protocol === 'file:' && fileVersion(worker) === undefined)
-    throw new UsageError(`there is no worker file ${fileURLToPath(worker)} (a program comes after --)`);
+    throw new UsageError(`there is no worker file ${fileURLToPath(worker)}`);
 }
 
 export function openInput(file: string): Readable {
@@ -46,19 +46,19 @@ export function openInput(file: string): Readable {
 }
 
 /** Counts the lines of all files; undefined if one of them can be read only once. */
-export function countLines(files: readonly string[], separator: number = LINE_FEED): number | undefined {
+export function countLines(files: readonly string[]): number | undefined {
   if (files.some((file) => file === STDIN || !statSync(file).isFile())) return undefined;
   const buffer = Buffer.allocUnsafe(CHUNK);
   let lines = 0;
   for (const file of files) {
     const fd = openSync(file, 'r');
-    let last = separator;
+    let last = LINE_FEED;
     for (let length = readSync(fd, buffer); length > 0; length = readSync(fd, buffer)) {
       const chunk = buffer.subarray(0, length);
-      for (let at = chunk.indexOf(separator); at >= 0; at = chunk.indexOf(separator, at + 1)) lines++;
+      for (let at = chunk.indexOf(LINE_FEED); at >= 0; at = chunk.indexOf(LINE_FEED, at + 1)) lines++;
       last = chunk[length - 1] as number;
     }
-    if (last !== separator) lines++;
+    if (last !== LINE_FEED) lines++;
     closeSync(fd);
   }
   return lines;

@@ -1,4 +1,4 @@
-import { Buffer } from 'node:buffer';
+import { Buffer, isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';
@@ -38,6 +38,12 @@ export function taskLine(task: unknown): string {
   } catch (error) {
     return JSON.stringify(`a task that is no JSON: ${(error as Error).message}`);
   }
+}
+
+/** Converts an undecodable message to a JSON value without loss: a string if it is valid UTF-8, otherwise Latin-1. */
+export function rawText(bytes: Uint8Array): string | { readonly latin1: string } {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return isUtf8(buffer) ? buffer.toString() : { latin1: buffer.toString('latin1') };
 }
 
 /** Whether `JSON.stringify` keeps the meaning of a value. */

@@ -1,6 +1,5 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import type { Readable } from 'node:stream';
-import { type RawText, splitRaw } from '../exec/raw-text.js';
 
 const LINE_FEED = 0x0a;
 const BYTE_ORDER_MARK = '\u{feff}';
@@ -14,19 +13,14 @@ export class UndecodableLine {
 }
 
 /** A line without its line break. */
-export type Line = RawText | UndecodableLine;
+export type Line = string | UndecodableLine;
 
-/**
- * Reads a stream and yields its lines, many at a time. The last one needs no line break.
- *
- * @param separator - the byte that ends lines which are to stay exactly as they are
- */
-export async function* readLines(stream: Readable, separator?: number): AsyncGenerator<readonly Line[], void, void> {
+/** Reads a stream and yields its lines, many at a time. The last one needs no line break. */
+export async function* readLines(stream: Readable): AsyncGenerator<readonly Line[], void, void> {
   /** The beginning of a line whose end has not come yet. */
   let pieces: Buffer[] = [];
   let isFirst = true;
   const linesOf = (bytes: Buffer): Line[] => {
-    if (separator !== undefined) return splitRaw(bytes, separator);
     const lines = decode(bytes);
     const [first] = lines;
     if (isFirst && typeof first === 'string' && first.startsWith(BYTE_ORDER_MARK)) lines[0] = first.slice(1);
@@ -34,7 +28,7 @@ export async function* readLines(stream: Readable, separator?: number): AsyncGen
     return lines;
   };
   for await (const chunk of stream as AsyncIterable<Buffer>) {
-    const end = chunk.lastIndexOf(separator ?? LINE_FEED);
+    const end = chunk.lastIndexOf(LINE_FEED);
     if (end < 0) {
       pieces.push(chunk);
       continue;

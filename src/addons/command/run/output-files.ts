@@ -41,8 +41,7 @@ export class AppendedFile implements OutputFile {
   write(piece: string | Uint8Array): void {
     const bytes = bytesOf(piece);
     if (this.note && this.noteFd === undefined) {
-      // Bytes need not be lines.
-      this.mend(this.note, typeof piece === 'string');
+      this.mend(this.note);
       this.noteFd = openSync(this.note.path, 'w', 0o600);
     }
     const { size } = fstatSync(this.fd);
@@ -59,7 +58,7 @@ export class AppendedFile implements OutputFile {
     rmSync(this.note.path, { force: true });
   }
 
-  private mend({ path, isResumed }: Note, isLines: boolean): void {
+  private mend({ path, isResumed }: Note): void {
     let { size } = fstatSync(this.fd);
     // The shell has opened it only for writing.
     const own = (at: number, length: number) => readIfPossible(`/dev/fd/${this.fd}`, at, length);
@@ -74,7 +73,7 @@ export class AppendedFile implements OutputFile {
       }
     }
     // The unfinished line of somebody else must not swallow the first one of this run.
-    if (isLines && size > 0 && (own(size - 1, 1)?.[0] ?? LINE_FEED) !== LINE_FEED) append(this.fd, bytesOf('\n'), size);
+    if (size > 0 && (own(size - 1, 1)?.[0] ?? LINE_FEED) !== LINE_FEED) append(this.fd, bytesOf('\n'), size);
   }
 }
 

@@ -5,12 +5,10 @@ import type { RunArguments } from './run-arguments.js';
 
 /** Keeps a journal and what is printed alike. A result that cannot be printed fails its task before it is stored. */
 export const printingSink =
-  ({ outcomes, output, worker }: RunArguments) =>
+  ({ outcomes, output }: RunArguments) =>
   (make: MakeSink): MakeSink =>
   (target, options, events) => {
     let sink = make(target, options, events);
-    // A command has one result, and that is bytes.
-    if ('words' in worker) return sink;
     if (output !== undefined) {
       sink = wholeTasks(sink, events);
       // Results that wait for their turn must go on counting against the capacity.

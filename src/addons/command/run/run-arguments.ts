@@ -12,23 +12,18 @@ import {
   wholeNumber,
   windowOf,
 } from '../command-line.js';
-import { haltOf, type Program, programOf, splitAtCommand } from '../exec/exec-arguments.js';
 import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../host/connection-flags.js';
 import { WORKER_FLAGS } from '../host/worker-flags.js';
 
 const FLAGS = {
-  jobs: { ...flag(wholeNumber, 'N', 'commands or workers (--size) at once (default: processors)'), short: 'j' },
-  null: { ...toggle('lines for PROGRAM end with a NUL byte, as from find -print0'), short: '0' },
-  shell: toggle('PROGRAM ARG… is a script for sh; {} is quoted for you'),
-  halt: flag(haltOf, '[now]', 'start no command after a failure; now: also end the others'),
+  size: { ...WORKER_FLAGS.size, short: 'j' },
   lines: toggle('tasks and text results are plain lines instead of JSON'),
   outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
   dead: flag(asText),
   solver: flag(asText, 'NAME', 'a named solver (--spread arguments; --window N[,TIME])'),
   window: flag(windowOf),
-  size: { ...WORKER_FLAGS.size, help: undefined },
   concurrency: { ...WORKER_FLAGS.concurrency, help: 'tasks for each worker (--recycle N, --isolation process)' },
   isolation: { ...WORKER_FLAGS.isolation, help: undefined },
   recycle: { ...WORKER_FLAGS.recycle, help: undefined },
@@ -66,8 +61,7 @@ const FLAGS = {
   help: toggle(),
 };
 
-export const RUN_HELP: string = `rearguard run [FILE…] -- PROGRAM ARG…  runs it for each line, which is {}
-rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
+export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
 rearguard run --nats URL --name NAME [--on LABEL] [--worker-version V]  on hosts
 rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
 ${helpOf(FLAGS)}
@@ -90,10 +84,8 @@ export interface QueueAddress extends Pick<Hosts, 'servers' | 'name' | 'login'> 
 
 /** What `rearguard run` has to do. */
 export interface RunArguments {
-  /** Who solves the tasks: a worker file on this machine, hosts, or a command for each line. */
-  readonly worker: URL | Hosts | Program;
-  /** For a command: the byte that ends a line. Nothing else in the line has a meaning. */
-  readonly separator: number | undefined;
+  /** Who solves the tasks: a worker file on this machine, or hosts. */
+  readonly worker: URL | Hosts;
   /** Where the tasks come from, if not from files. */
   readonly queue?: QueueAddress | undefined;
   /** Files with tasks; `-` is standard input. */
@@ -122,13 +114,10 @@ export interface RunArguments {
  * @throws UsageError: an argument is missing, unknown or wrong.
  */
 export function readRunArguments(args: readonly string[]): RunArguments | undefined {
-  const { own, words } = splitAtCommand(args);
-  const { given, others } = parseCommandLine(own, { ...FLAGS, ...CONNECTION_FLAGS }, true);
+  const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
   if (given.help) return undefined;
   const queue = takeQueue(given);
-  const program = programOf(words, given, others[0]);
-  const worker =
-    program ?? (given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]));
+  const worker = given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]);
   const files = others.slice(worker instanceof URL ? 1 : 0);
   if (queue && files.length > 0) throw new UsageError(`--queue takes no FILE: fill it with rearguard queue add`);
   if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
@@ -136,15 +125,14 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
   }
   return {
     worker,
-    separator: program && (given.null ? 0 : 0x0a),
     queue,
     files: files.length > 0 || queue ? files : ['-'],
-    lines: given.lines ?? program !== undefined,
+    lines: given.lines ?? false,
     outcomes: given.outcomes ?? false,
     key: given.key,
     priority: given.priority,
     id: given.id,
-    journal: journalOf(given, program),
+    journal: journalOf(given),
     output: given.output,
     dead: given.dead,
     progress: given.progress ?? 'auto',
@@ -163,7 +151,7 @@ function takeQueue(given: Given<typeof FLAGS> & ConnectionFlags): QueueAddress |
   if (servers === undefined) throw new UsageError('--queue needs --nats URL');
   const misplaced = ['name', 'on', 'worker-version'].find((option) => option in given);
   if (misplaced) throw new UsageError(`--${misplaced} is for hosts: with --queue, this process solves the tasks`);
-  const needless = ['journal', 'dead', 'null'].find((option) => option in given);
+  const needless = ['journal', 'dead'].find((option) => option in given);
   if (needless) throw new UsageError(`--${needless} is for files: a queue keeps its tasks and dead letters itself`);
   const login = Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((key) => [key, Reflect.get(given, key)]));
   for (const option of ['nats', ...Object.keys(CONNECTION_FLAGS)]) Reflect.deleteProperty(given, option);
@@ -185,18 +173,15 @@ function hostsOf(given: Given<typeof FLAGS> & ConnectionFlags, servers: string, 
       `with --nats, the hosts have the worker file: start rearguard host ${named} --worker ${first}, and give only ${named} here`,
     );
   }
-  const misplaced = [...Object.keys(WORKER_FLAGS), 'jobs'].find((option) => option in given);
-  if (misplaced)
-    throw new UsageError(
-      `with --nats, each host sets --${misplaced === 'jobs' ? 'size' : misplaced}: give it to rearguard host`,
-    );
+  const misplaced = Object.keys(WORKER_FLAGS).find((option) => option in given);
+  if (misplaced) throw new UsageError(`with --nats, each host sets --${misplaced}: give it to rearguard host`);
   if (name === undefined) throw new UsageError('--nats needs --name NAME: the name that rearguard host was given');
   return { servers, name, on: given.on, version: given['worker-version'], login: given };
 }
 
-function journalOf(given: Given<typeof FLAGS>, program: Program | undefined): RunArguments['journal'] {
+function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
   const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'repeated-ids': repeatedIds } = given;
-  const job = given.id === undefined ? program?.text : `--id ${given.id}`;
+  const job = given.id === undefined ? undefined : `--id ${given.id}`;
   if (file !== undefined)
     return { file, resume: resume || retryFailed, retryFailed, repeatedIds, job, force: given.force };
   const useless = (['resume', 'retry-failed', 'force', 'id', 'repeated-ids', 'output'] as const).find(
@@ -207,6 +192,6 @@ function journalOf(given: Given<typeof FLAGS>, program: Program | undefined): Ru
 }
 
 function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry, solver, ordered, size = given.jobs, concurrency, isolation, timeout, window, rate } = given;
+  const { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate } = given;
   return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate, spread: given.spread };
 }

@@ -1,7 +1,6 @@
 import process from 'node:process';
 import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
 import { UsageError } from '../command-line.js';
-import { ProgramError } from '../exec/find-program.js';
 import { withOwnStdio } from './own-stdio.js';
 import { RUN_HELP, readRunArguments } from './run-arguments.js';
 
@@ -19,6 +18,6 @@ export async function runCommand(args: readonly string[]): Promise<void> {
     // It would load the whole pool, also in a process that only waits for the run.
     const { printFailure } = await import('../print-failure.js');
     const code = printFailure('rearguard run', error);
-    process.exitCode = error instanceof ProgramError ? error.exitCode : error instanceof SpawnError ? 2 : code;
+    process.exitCode = error instanceof SpawnError ? 2 : code;
   }
 }

@@ -2,10 +2,9 @@ import process from 'node:process';
 import type { WorkerPoolOptions } from '../../../base/contract/pool-options.js';
 import { openNatsQueue } from '../../nats/queue/open-nats-queue.js';
 import type { QueueMessage } from '../../nats/queue/queue-types.js';
-import { rawText } from '../exec/raw-text.js';
 import { connectionOptions } from '../host/connection-options.js';
 import type { Failures } from './failures.js';
-import { checkLine, jsonLine, noJsonError } from './json-line.js';
+import { checkLine, jsonLine, noJsonError, rawText } from './json-line.js';
 import type { QueueAddress, RunArguments } from './run-arguments.js';
 import { parseTask } from './task-reader.js';
 
@@ -20,11 +19,7 @@ export function queueOfRun(
   failures: Failures,
 ): { consume(options: Options): Options; close(): Promise<void> } {
   const utf8 = new TextDecoder('utf-8', { fatal: true });
-  const isProgram = given.separator !== undefined;
-  const decode = (body: Uint8Array): unknown => {
-    if (isProgram) return rawText(body);
-    return given.lines ? utf8.decode(body) : parseTask(utf8.decode(body), given);
-  };
+  const decode = (body: Uint8Array): unknown => (given.lines ? utf8.decode(body) : parseTask(utf8.decode(body), given));
   const connection = connectionOptions(servers, login, process.env);
   const queue = openNatsQueue({ connection, name, codec: { encode: jsonLine, decode } });
   const consumer = queue.consume({
@@ -45,7 +40,7 @@ export function queueOfRun(
         (deadLetters as (letter: object) => unknown)({ ...letter, task: dataOf(letter.task) }),
       processResult(result: unknown, message: object) {
         try {
-          if (!isProgram) checkLine(result);
+          checkLine(result);
         } catch (error) {
           unprinted.set(message, noJsonError(error as Error));
         }

@@ -9,7 +9,6 @@ import { journalOn } from '../../journal/file-journal.js';
 import { DISK } from '../../journal/journal-file.js';
 import { readJournal } from '../../journal/read-journal.js';
 import { UsageError } from '../command-line.js';
-import { CommandSolver } from '../exec/command-solver.js';
 import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
 import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
@@ -35,7 +34,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
   if (worker instanceof URL) checkWorkerFile(worker);
   checkInputs(files);
   checkDistinct(given);
-  const commands = 'words' in worker ? new CommandSolver(worker, given) : undefined;
   const journaled = journalOptions(given);
   const file = openResults(given, (message) => screen.messages.line(`rearguard run: ${message}`));
   const screen: RunScreen = new RunScreen(given.progress, file);
@@ -56,7 +54,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
   const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
   const all: Parameters<typeof poolOf>[1] = {
     ...options,
-    ...commands?.options,
     ...fieldOptions(given),
     ...journaled,
     scheduler: () =>
@@ -64,7 +61,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     // With --output, what earlier runs have done is delivered again.
     total:
       (screen.showsProgress || given.board) && !queue
-        ? leftOf(countLines(files, given.separator), given.output === undefined ? earlier : undefined)
+        ? leftOf(countLines(files), given.output === undefined ? earlier : undefined)
         : undefined,
     // What workers print must not come between the results.
     logs: 'capture',
@@ -73,15 +70,8 @@ export async function runTasks(given: RunArguments): Promise<void> {
       throw reason;
     },
     // As for a result, only a journal waits until a failure is printed.
-    deadLetters(letter) {
-      commands?.printFailed(letter.error, screen);
-      return given.journal ? failures.task(letter) : void failures.task(letter);
-    },
+    deadLetters: (letter) => (given.journal ? failures.task(letter) : void failures.task(letter)),
     processResult(result, task, host) {
-      if (commands) {
-        const written = commands.print(result, task, screen);
-        return awaitsPrint ? written : room();
-      }
       let text: string | Uint8Array;
       try {
         text = textOf(task, result, host);
@@ -96,7 +86,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
     processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
   };
   const pool$ = await poolOf(worker, queue?.consume(all) ?? all);
-  if (commands) commands.onHalt = () => pool$.drain({ waiting: 'cancel' });
   drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   pool$.logs$.subscribe(({ host, text }) => screen.messages.line(host === undefined ? text : `${host}: ${text}`));
   await showBoard(pool$, given, screen);
@@ -119,7 +108,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
   } catch (error) {
     onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
   } finally {
-    await commands?.close();
     await queue?.close();
     screen.end();
     failures.close();
@@ -132,8 +120,6 @@ async function poolOf(
   options: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>,
 ): Promise<WorkerPool<unknown>> {
   if (worker instanceof URL) return workerPool({ ...options, worker });
-  // The options have the solver.
-  if ('words' in worker) return workerPool(options as WorkerPoolOptions<unknown, unknown, void>);
   // Only this needs the client of NATS.
   return (await import('./run-on-hosts.js')).poolOnHosts(worker, options);
 }
@@ -197,7 +183,7 @@ function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failu
   if (isUnread) process.exitCode ??= OUTPUT_CLOSED;
   else if (error instanceof PoolClosedError || (error as Error).name === 'AbortError') {
     if (error instanceof PoolClosedError) failures.givenUp(error.givenUp, error.cause as Error);
-    // Without a signal, it was `--halt`.
+    // An incomplete run never exits with 0.
     process.exitCode ??= 1;
     const [done, failed, cancelled] = [status.done, status.failed, status.cancelled].map((n) =>
       n.toLocaleString('en-US'),

@@ -14,7 +14,6 @@ export interface BrokenLine {
 
 export interface TaskFormat {
   readonly lines: boolean;
-  readonly separator?: number | undefined;
   /** Fields that each task must have. */
   readonly key: string | undefined;
   readonly priority: string | undefined;
@@ -89,7 +88,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
   private parse(line: Line): { readonly value: unknown } | undefined {
     try {
       if (line instanceof UndecodableLine) throw new Error('the line is not valid UTF-8');
-      const value = this.format.lines ? line : parseTask(line as string, this.format);
+      const value = this.format.lines ? line : parseTask(line, this.format);
       this.hasTask = true;
       return { value };
     } catch (thrown) {
@@ -99,7 +98,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
       // A task beyond a limit has the right format.
       if (!this.hasTask && !(error instanceof RangeError))
         throw new UsageError(`${at}: ${error.message}${this.hint(error)}`);
-      this.events.broken({ at, input: line instanceof UndecodableLine ? line.text : (line as string), error });
+      this.events.broken({ at, input: line instanceof UndecodableLine ? line.text : line, error });
       return undefined;
     }
   }
@@ -122,7 +121,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
       const file = this.files[this.fileIndex];
       if (file === undefined) break;
       this.stream = openInput(file);
-      this.blocks = readLines(this.stream, this.format.separator);
+      this.blocks = readLines(this.stream);
     }
     return false;
   }

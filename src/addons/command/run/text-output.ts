@@ -29,13 +29,7 @@ export class TextOutput {
   }
 
   /** Returns a promise that resolves once the operating system has the line. It may be left alone. */
-  line(text: string | Uint8Array): Promise<void> {
-    return this.piece(typeof text === 'string' ? `${text}\n` : Buffer.concat([text, Buffer.from('\n')]));
-  }
-
-  /** Like `line`, for any bytes. They are written as they are, and together. */
-  piece(piece: string | Uint8Array): Promise<void> {
-    if (piece.length === 0) return Promise.resolve();
+  line(line: string | Uint8Array): Promise<void> {
     if (this.length === 0) {
       queueMicrotask(() => this.flush());
       this.written = new Promise((resolve, reject) => {
@@ -47,11 +41,11 @@ export class TextOutput {
       });
       this.written.catch(() => undefined);
     }
-    this.length += piece.length;
-    if (typeof piece === 'string') this.text += piece;
+    this.length += line.length + 1;
+    if (typeof line === 'string') this.text += `${line}\n`;
     else {
-      this.bytes.push(Buffer.from(this.text), piece);
-      this.text = '';
+      this.bytes.push(Buffer.from(this.text), line);
+      this.text = '\n';
     }
     const { written } = this;
     if (this.length >= CHUNK) this.flush();
@@ -73,7 +67,7 @@ export class TextOutput {
   }
 
   /** Writes what waits. */
-  flush(): void {
+  private flush(): void {
     const { bytes, text, length, settle } = this;
     if (length === 0) return;
     this.bytes = [];

@@ -4,7 +4,7 @@ import { exposeSolver } from 'rearguard/worker';
 
 const run = promisify(execFile);
 
-export default exposeSolver(async (file, { signal }) => {
-  const { stdout } = await run('sha256sum', [file], { signal });
+export default exposeSolver(async ([program, ...args]: [string, ...string[]], { signal }) => {
+  const { stdout } = await run(program, args, { signal });
   return stdout.trim();
 });

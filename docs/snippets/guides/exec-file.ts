@@ -1,0 +1,7 @@
+import { openPool } from 'rearguard';
+
+const pool = openPool(new URL('./exec-file.worker.js', import.meta.url), { size: 1, concurrency: 8 });
+
+console.log(await pool.run(['echo', 'hello']));
+await pool.run(['sleep', '60'], { timeout: 500 }).catch((error: Error) => console.log(error.name));
+await pool.close();

@@ -1,1 +1,0 @@
-printf '%s\n' LICENSE README.md package.json | rearguard run -k -- sha256sum

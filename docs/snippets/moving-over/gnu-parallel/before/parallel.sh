@@ -1,1 +1,0 @@
-parallel --keep-order sha256sum ::: LICENSE README.md package.json

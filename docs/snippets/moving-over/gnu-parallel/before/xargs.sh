@@ -1,1 +1,0 @@
-printf '%s\n' LICENSE README.md package.json | xargs -P 4 -n 1 sha256sum
