@@ -96,7 +96,7 @@ export const OPTION_TOPICS = {
 export const POOL_TOPICS = {
   'Run tasks': ['run', 'queue', 'call', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
   Control: ['pause', 'resume', 'resize', 'setRate', 'broadcast'],
-  Watch: ['status$', 'quorum$', 'logs$', 'events', 'size', 'queued', 'utilization', 'profile'],
+  Watch: ['status$', 'quorum$', 'logs$', 'events', 'size', 'queued', 'utilization'],
   Wait: ['ready', 'room', 'idle', 'completed', 'settled', '[asyncIterator]'],
   End: ['drain', 'close', 'terminate', '[asyncDispose]'],
 };

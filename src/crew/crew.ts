@@ -211,16 +211,6 @@ export class Crew {
     this.slotManager.loadChanged(worker);
   }
 
-  /**
-   * Records a CPU profile: of the worker with this id, or of the one that has the most tasks. Returns undefined if there
-   * is no such worker, and resolves with undefined if it cannot be profiled.
-   */
-  profile(ms: number, id?: WorkerId): Promise<string | undefined> | undefined {
-    const candidates = [...this.workers.values()].filter((worker) => id === undefined || worker.id === id);
-    const [busiest] = candidates.sort((a, b) => b.inHand - a.inHand);
-    return busiest && (busiest.link.profile?.(ms) ?? Promise.resolve(undefined));
-  }
-
   /** Returns the leases that a worker has begun and not ended, or undefined if they are unknown. */
   running(id: WorkerId): readonly RunningLease[] | undefined {
     return this.workers.get(id)?.link.running();

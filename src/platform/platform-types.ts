@@ -63,8 +63,6 @@ export interface RawThread {
   keepProcessAlive(keepsProcessAlive: boolean): void;
   /** Gets each message of the port first, and returns true if it was not a frame. Browsers send notices of the thread this way, and Node what a worker prints. */
   readonly hear?: ((message: unknown) => boolean) | undefined;
-  /** Records a CPU profile for `ms` milliseconds and returns the text of a `.cpuprofile` file. Undefined in browsers. */
-  readonly profile?: (ms: number) => Promise<string>;
 }
 
 /** The end of one thread that was told to end and has not done so in time. */

@@ -1,11 +1,11 @@
-import { filter, firstValueFrom, type Observable, Subject } from 'rxjs';
+import { type Observable, Subject } from 'rxjs';
 import { registeredSerializer } from '#inline';
 import type { LogLine } from '../base/contract/log-line.js';
 import type { Observer } from '../base/contract/pool-observer.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
-import { OptionError, RearguardError } from '../base/errors/error-classes.js';
+import { RearguardError } from '../base/errors/error-classes.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import type { Serializer } from '../base/serialization/serializer.js';
@@ -64,12 +64,6 @@ export interface CoreConfig
   /** Runs `work` in a turn of its own. */
   later(work: () => void): void;
 }
-
-/** Whether a worker can have tasks, or none will come. */
-const hasStarted = ({ members }: Quorum): boolean => {
-  const workers = members.filter(({ kind }) => kind === 'worker');
-  return workers.length === 0 || workers.some(({ state }) => state !== 'starting');
-};
 
 /** Runs a pool from its start to its end. */
 export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
@@ -271,23 +265,6 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   broadcast(message: unknown): void {
     this.stages.crew.broadcast(cloneOption('message', message, this.cloneRules, this.config.serializer));
-  }
-
-  async profile(ms: number, worker: number | undefined): Promise<string> {
-    if (worker === undefined) await firstValueFrom(this.quorum$.pipe(filter(hasStarted)));
-    const recording = this.stages.crew.profile(ms, worker);
-    if (!recording && worker !== undefined) {
-      const ids = this.stages.membership.workerStatus().map(({ id }) => id);
-      throw new OptionError(
-        'worker',
-        worker,
-        `worker must be the id of a worker, one of ${ids.join(', ')}: got ${worker}`,
-      );
-    }
-    if (!recording) throw new RearguardError('the pool has no worker that could be profiled');
-    const profile = await recording;
-    if (profile === undefined) throw new RearguardError('only workers in threads of Node and Bun can be profiled');
-    return profile;
   }
 
   pause(): void {

@@ -82,7 +82,7 @@ export interface FeedRequest {
 
 /** What a pool needs of its workers, wherever they are. The optional methods of `Crew` concern only this machine. */
 export interface PoolCrew
-  extends Pick<Crew, 'isStopping' | 'send' | 'revokeUnstarted' | 'broadcast' | 'profile' | 'stop' | 'terminate'>,
+  extends Pick<Crew, 'isStopping' | 'send' | 'revokeUnstarted' | 'broadcast' | 'stop' | 'terminate'>,
     Partial<
       Pick<
         Crew,
@@ -167,8 +167,6 @@ export interface PoolCore {
   room(): Promise<void>;
   /** Sends a message to every worker, including those that start later. */
   broadcast(message: unknown): void;
-  /** Records a CPU profile of one worker. See `Pool.profile`. */
-  profile(ms: number, worker: number | undefined): Promise<string>;
   /** Dispatches no more tasks until `resume`. Has no effect after `close` or `terminate`. */
   pause(): void;
   resume(): void;

@@ -62,11 +62,6 @@ export interface Link {
   collect?: (() => void) | undefined;
   /** Returns the leases that the worker has begun and not ended, or undefined if they are unknown. */
   running(): readonly RunningLease[] | undefined;
-  /**
-   * Records a CPU profile of the worker for `ms` milliseconds. Resolves with the text of a `.cpuprofile` file, or with
-   * undefined if such workers cannot be profiled.
-   */
-  profile?(ms: number): Promise<string | undefined>;
 }
 
 /** Starts a worker and its link. The link reports to `events`, but never before this function has returned. */

@@ -44,7 +44,6 @@ function windowLink(open: OpenLink, id: number, events: LinkEvents, isOn: () => 
     running: () => link.running(),
     terminate: () => link.terminate(),
     keepProcessAlive: (keeps) => link.keepProcessAlive(keeps),
-    profile: async (ms) => link.profile?.(ms),
   };
 }
 

@@ -7,7 +7,6 @@ import { decodeError } from '../../base/wire/decode-error.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { noticeOf } from '../thread-notices.js';
 import { compiledFile } from './compiled-file.js';
-import { profileWorker } from './inspector/cpu-profile.js';
 import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
@@ -75,7 +74,6 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
       clearTimeout(stuck);
     },
     keepProcessAlive: (keeps) => (keeps ? worker.ref() : worker.unref()),
-    profile: (ms) => profileWorker(worker, ms),
     hear,
   };
 }

@@ -20,7 +20,6 @@ import type { Quorum } from '../../base/contract/quorum.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import { bareObject } from '../../base/interop/pollution.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
-import { checkAll, milliseconds, or, type Rules, whole } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/early-end.js';
 import { takesTasks } from '../../quorum/pool-phase.js';
 import { callMarks } from '../calls/call-marks.js';
@@ -32,19 +31,6 @@ import type { Streams } from '../streams/result-streams.js';
 import { inOwnContext } from '../subscriber-context.js';
 import { callsByName } from './calls-by-name.js';
 import { type CloseOptions, cancelsWaiting } from './close-options.js';
-
-/** Options of `Pool.profile`. */
-export interface ProfileOptions {
-  /** How long the worker is recorded, in milliseconds, above 0. Default 1,000. */
-  readonly ms?: number | undefined;
-  /** The `id` of a worker in `PoolStatus.workers`. Default: the worker that has the most tasks, once one has started. */
-  readonly worker?: number | undefined;
-}
-
-const PROFILE_RULES: Rules<{ readonly ms: number; readonly worker?: number | undefined }> = {
-  ms: or(milliseconds, 1_000),
-  worker: or(whole(1)),
-};
 
 /** The options of a call once they are checked, which spells `retry` out. */
 type CallOptions = Omit<TaskOptions, 'retry'> & { readonly retry?: Retry<unknown> | undefined };
@@ -425,23 +411,6 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     const refused = this.core.refusal();
     if (refused) throw refused.error;
     this.core.broadcast(message);
-  }
-
-  /**
-   * Records which functions a worker spends its time in. Write the result into a file that ends in `.cpuprofile`, and
-   * open it in VS Code, in the performance panel of Chrome DevTools, or with speedscope.
-   *
-   * The worker keeps working meanwhile, a little slower. Works in Node and Bun.
-   *
-   * @param options - how long, and which worker.
-   * @returns a promise of the profile, as JSON text. It rejects with `OptionError` if an option is invalid, and with
-   * `RearguardError` if the worker ends before, or if workers cannot be profiled here.
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/profile.ts}
-   */
-  async profile(options?: ProfileOptions): Promise<string> {
-    const { ms, worker } = checkAll(options, PROFILE_RULES);
-    return this.core.profile(ms, worker);
   }
 
   /**

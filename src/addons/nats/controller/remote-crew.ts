@@ -2,7 +2,7 @@ import { loadedSerializers } from '#platform';
 import type { Broker, Connector } from '../../../base/contract/broker.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import type { WorkerId } from '../../../base/contract/task.js';
-import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
+import { SpawnError } from '../../../base/errors/error-classes.js';
 import { type Serializers, threadsJsSerializer } from '../../../base/interop/threads-js-serializers.js';
 import { serializerMisfit } from '../../../base/wire/serializer-sample.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
@@ -217,12 +217,6 @@ export class RemoteCrew implements PoolCrew {
     checkMessageSize(encode({ type: 'broadcast', message, index }).length);
     this.broadcasts.push(message);
     for (const { channel, canDecode } of this.shown) if (canDecode) channel.send({ type: 'broadcast', message, index });
-  }
-
-  profile(): never {
-    throw new RearguardError(
-      'workers on other machines cannot be profiled from here: start their host with --cpu-prof',
-    );
   }
 
   stop(abort?: unknown): void {

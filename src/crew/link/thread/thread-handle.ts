@@ -192,11 +192,6 @@ export class ThreadHandle<Down, Up> {
     this.port.keepProcessAlive(keepsProcessAlive);
   }
 
-  /** See `Link.profile`. */
-  async profile(ms: number): Promise<string | undefined> {
-    return this.thread?.profile?.(ms);
-  }
-
   private get progress(): Progress {
     if (this.connected) return 'has begun';
     return this.portSent ? 'has called' : 'loads';

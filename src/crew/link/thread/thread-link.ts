@@ -143,10 +143,6 @@ class ThreadLink implements Link {
     return this.leaseFile?.running() ?? runningLeases(this.block) ?? this.lastRunning;
   }
 
-  profile(ms: number): Promise<string | undefined> {
-    return this.handle.profile(ms);
-  }
-
   private mark(write: (block: LeaseBlock | undefined) => void): void {
     if (this.leaseFile) this.leaseFile.mark(write);
     else write(this.block);

@@ -8,8 +8,6 @@ export type SendCommand = <R>(method: string, params?: object) => Promise<R>;
 export interface InspectorConnection {
   /** Returns undefined if the worker has not begun to run, or has ended. */
   sendTo(threadId: number): SendCommand | undefined;
-  /** Calls `listener` each time a worker is attached. */
-  onAttached(listener: () => void): void;
   close(): void;
 }
 
@@ -64,11 +62,11 @@ export function shareInspector(): InspectorConnection | undefined {
 }
 
 /**
- * Opens a connection of its own.
+ * Opens a connection.
  *
  * @returns undefined if this process cannot inspect its workers. Bun and Deno cannot, and Node with `--permission` needs `--allow-inspector`.
  */
-export function openInspector(): InspectorConnection | undefined {
+function openInspector(): InspectorConnection | undefined {
   const session = openSession();
   if (!session) return undefined;
   const workers = new Map<string, AttachedWorker>();
@@ -107,7 +105,6 @@ export function openInspector(): InspectorConnection | undefined {
   }
   return {
     sendTo: (threadId) => [...workers.values()].find((worker) => worker.threadId === threadId)?.send,
-    onAttached: (listener) => on(session, 'NodeWorker.attachedToWorker', listener),
     close: () => session.disconnect(),
   };
 }

@@ -62,27 +62,6 @@ export const promises = {
     assert.match(printedBy('small-heap.mjs'), /^REARGUARD_MEMORY_LIMIT: a worker over its limit of 200 MiB/);
   },
 
-  'profile records what a worker does': async (ability) => {
-    const profile = await withPool({}, async (pool) => {
-      // In Bun, the recording begins between two tasks. On a busy machine it begins late, so they go on until it ends.
-      const litter = () => pool.run({ do: 'litter', ms: 50 });
-      await litter();
-      let isRecording = true;
-      const callers = Array.from({ length: 3 }, async () => {
-        while (isRecording) await litter();
-      });
-      const recorded = await pool.profile({ ms: 100 }).catch((error) => error);
-      isRecording = false;
-      await Promise.all(callers);
-      return recorded;
-    });
-    ability('`pool.profile()`', typeof profile === 'string' ? 'yes' : '`RearguardError`');
-    if (typeof profile === 'string') {
-      const { nodes } = JSON.parse(profile);
-      assert.ok(nodes.some(({ callFrame }) => callFrame.functionName === 'litter'));
-    } else assert.match(String(profile), /^RearguardError: this process cannot record CPU profiles/);
-  },
-
   'with node --permission, errors name the flag that is missing': () => {
     if (!isNode) return;
     const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';
