@@ -109,7 +109,6 @@ export class TaskRunner {
     if (this.idle) {
       this.idle = false;
       this.turnAt = this.flushedAt = this.env.now();
-      this.env.spinWait?.gotWork(this.turnAt);
     }
     this.pump();
   }
@@ -207,8 +206,7 @@ export class TaskRunner {
   /** Sends the last answers and becomes idle: no task waits or runs. */
   private becomeIdle(): void {
     this.idle = true;
-    const time = this.outbox.flush();
-    this.env.spinWait?.becameIdle(time);
+    this.outbox.flush();
     this.onIdle();
   }
 

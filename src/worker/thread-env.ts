@@ -2,7 +2,6 @@ import type { TaskContext } from '../base/contract/solver.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
 import type { Packed } from '../base/serialization/value-format.js';
 import type { MemoryUse, UpFrame } from '../base/wire/worker-frames.js';
-import type { SpinWait } from '../platform/spin-wait.js';
 import type { MicrotaskGate } from './microtask-gate.js';
 
 /** What the worker runtime needs from its thread. */
@@ -13,8 +12,6 @@ export interface ThreadEnv {
   readonly gate?: MicrotaskGate | undefined;
   /** Where `now()` began, in ms of a clock that all threads share. */
   readonly clockOrigin: number;
-  /** Keeps the thread awake between tasks when that pays off; undefined in browsers. */
-  readonly spinWait?: SpinWait | undefined;
   /** Runs code of a task outside of the call of its solver, so that what it prints is known to be of that task. Default: just runs it. */
   readonly inTask?: ((task: TaskContext, work: () => void) => void) | undefined;
   /** Milliseconds, with fractions. */

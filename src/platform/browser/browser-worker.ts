@@ -53,9 +53,6 @@ export const isEntry = (file: string): boolean => file.includes(self.location.hr
 /** Origin of `performance.now()`, in ms of a clock that all threads share. */
 export const clockOrigin = (): number => performance.timeOrigin;
 
-/** Browser workers do not spin: the browser controls the turns of the event loop. */
-export const createSpinWait = (): undefined => undefined;
-
 /** Browsers do not report the heap of a single worker. */
 export const memory = (): MemoryUse | undefined => undefined;
 export const heapLimitMb = (): number | undefined => undefined;

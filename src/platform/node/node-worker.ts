@@ -16,7 +16,6 @@ import { type Control, UNREADABLE_FRAME } from '../../base/wire/handshake.js';
 import type { MemoryUse } from '../../base/wire/worker-frames.js';
 import type { WorkerWire } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
-import { SpinWait } from '../spin-wait.js';
 import { exposeControl, type ParentPort } from '../threads-js/expose-control.js';
 import { afterMessages } from './after-messages.js';
 import { currentLoader } from './loader/loader-mark.js';
@@ -25,7 +24,6 @@ import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
 import { workerProcess } from './process/pipe-descriptors.js';
 import type { PoolPipe } from './process/pool-pipe.js';
 import { warnOnce } from './process-warnings.js';
-import { now } from './worker-clock.js';
 
 /** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
 export const mayBePoolThread = (): boolean =>
@@ -86,9 +84,6 @@ export const later: (work: () => void) => void = afterMessages;
 
 /** Runs `work` when no microtask is left. */
 export const afterMicrotasks = (work: () => void): void => void Promise.resolve().then(() => nextTick(work));
-
-/** Makes the spin wait of a thread: by default 0.1 ms. Waking a thread takes about 20 µs, and costs the thread that wakes it as much again. */
-export const createSpinWait = (ms = 0.1): SpinWait | undefined => new SpinWait(ms, now, afterMessages);
 
 /** The pipes to the pool, if this is a worker process. */
 let pipe: PoolPipe | undefined;

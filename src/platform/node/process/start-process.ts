@@ -17,9 +17,7 @@ import type {
   WorkerCarrier,
   WorkerSource,
 } from '../../platform-types.js';
-import { SpinWait } from '../../spin-wait.js';
 import { noticeOf } from '../../thread-notices.js';
-import { afterMessages } from '../after-messages.js';
 import { compiledFile } from '../compiled-file.js';
 import { type DebugPort, takeDebugPort } from '../inspector/debugging.js';
 import { loaderFor, warnOfUnknownKind } from '../loader/choose-loader.js';
@@ -30,9 +28,6 @@ import { LinkLeaseFile } from './lease-file.js';
 import { MessageFile, openMessageFile } from './message-file.js';
 import { DOWN, LIFELINE, UP, workerProcess } from './pipe-descriptors.js';
 import { HAS_GROUP, preloadFlags } from './preload.js';
-
-/** How long this thread may stay awake for an answer, in ms. To wake it takes longer than a short call. */
-const SPIN_MS = 0.05;
 
 /** Time that a worker process may live on after it has closed its pipe to the pool, in ms. */
 const CLOSED_MS = 500;
@@ -49,8 +44,6 @@ class WorkerProcess implements WorkerCarrier {
   private child: ChildProcess | undefined;
   private frame: (message: unknown) => void = () => undefined;
   private unreadable: (error: unknown) => void = () => undefined;
-  /** Keeps this thread awake for the answer of a single call, if it is likely to come soon. */
-  private readonly spinWait = new SpinWait(SPIN_MS, () => performance.now(), afterMessages);
   /** What the process reported before it died of it. */
   private fatal: { readonly error: unknown } | undefined;
 
@@ -66,10 +59,7 @@ class WorkerProcess implements WorkerCarrier {
     this.unreadable = unreadable;
     const local: LocalPort = {
       // What would be moved to a thread is copied.
-      post: (message) => {
-        this.post(message);
-        this.spinWait.becameIdle(performance.now());
-      },
+      post: (message) => this.post(message),
       // All messages arrive before the end is reported.
       drain: () => undefined,
       keepProcessAlive: () => undefined,
@@ -156,10 +146,8 @@ class WorkerProcess implements WorkerCarrier {
     const reader = new MessageReader(
       (message) => {
         const notice = noticeOf(message);
-        if (!notice) {
-          this.spinWait.gotWork(performance.now());
-          this.frame(message);
-        } else if (notice.type === 'no-solver') warnOfUnknownKind(notice.file);
+        if (!notice) this.frame(message);
+        else if (notice.type === 'no-solver') warnOfUnknownKind(notice.file);
         else if (notice.type !== 'died') events.message(message);
         else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
       },
