@@ -7,10 +7,10 @@ expectNothingLeftBehind();
 it('large tasks and results arrive whole, whatever else travels with them, also when workers die among them', async () => {
   const pool = open();
   const sizes = [100, 30_000, 5_000, 200_000, 16_000, 64_000];
-  // One is too large for the file.
+  // One is many times the size of the pipe buffer, and its worker dies.
   const payloadOf = (i: number): Uint8Array =>
     new Uint8Array(i === 25 ? 9_000_000 : (sizes[i % sizes.length] as number)).fill(i);
-  const deaths = [15, 45];
+  const deaths = [15, 25, 45];
   const tasks = Array.from({ length: 60 }, (_, i) => {
     const echo = { do: 'echo', value: payloadOf(i) };
     return deaths.includes(i) ? { do: 'inTurn', turns: [{ do: 'kill', signal: 'SIGKILL' }, echo] } : echo;

@@ -1,24 +1,18 @@
 import { Buffer } from 'node:buffer';
 import process from 'node:process';
 import { Deserializer, deserialize, Serializer, serialize } from 'node:v8';
-import type { MessageFile } from './message-file.js';
 
 /** Each message begins with its length after these bytes, in 4 bytes, and how it is written, in one. */
 const HEADER = 5;
 const AS_BYTES = 0;
 const AS_CLONE = 1;
-const IN_FILE = 2;
 
 /** Bun has no `Serializer`, only functions that do the same for a whole value. */
 const isBun = process.versions.bun !== undefined;
 
-/**
- * Writes a message as bytes. A large one goes into the file, if there is one with room, and the bytes say where it is.
- */
-export function toBytes(message: unknown, file?: MessageFile | undefined): Buffer {
-  const bytes = message instanceof Uint8Array ? withHeader(AS_BYTES, message) : cloneBytes(message);
-  const place = file?.write(bytes);
-  return place ? withHeader(IN_FILE, place) : bytes;
+/** Encodes a message, with its header. */
+export function toBytes(message: unknown): Buffer {
+  return message instanceof Uint8Array ? withHeader(AS_BYTES, message) : cloneBytes(message);
 }
 
 function withHeader(kind: number, body: Uint8Array): Buffer {
@@ -68,12 +62,10 @@ export class MessageReader {
   private size = HEADER;
   private readonly receive: (message: unknown) => void;
   private readonly unreadable: (error: unknown) => void;
-  private readonly file: MessageFile | undefined;
 
-  constructor(receive: (message: unknown) => void, unreadable: (error: unknown) => void, file?: MessageFile) {
+  constructor(receive: (message: unknown) => void, unreadable: (error: unknown) => void) {
     this.receive = receive;
     this.unreadable = unreadable;
-    this.file = file;
   }
 
   push(chunk: Buffer): void {
@@ -114,8 +106,7 @@ export class MessageReader {
   private read(bytes: Buffer): void {
     let message: unknown;
     try {
-      const isInFile = bytes[HEADER - 1] === IN_FILE;
-      message = fromBytes(isInFile && this.file ? this.file.read(bytes.subarray(HEADER)) : bytes);
+      message = fromBytes(bytes);
     } catch (error) {
       return this.unreadable(error);
     }

@@ -4,15 +4,12 @@ import { join } from 'node:path';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 
 /** A folder in memory, which only Linux has. */
-export const IN_MEMORY = '/dev/shm';
-
-/** The other folder is asked for late, because Deno reads it from the environment, which needs a permission. */
-const folders = (): string[] => [IN_MEMORY, tmpdir()];
+const IN_MEMORY = '/dev/shm';
 
 /** Opens a new file that no other process can find, with room for its content. It is gone as soon as nobody has it open, whoever dies. */
-export function openUnnamedFile(byteLength: number, among: readonly string[] = folders()): number {
+export function openUnnamedFile(byteLength: number): number {
   let refusal: unknown;
-  for (const folder of among) {
+  for (const folder of [IN_MEMORY, tmpdir()]) {
     const path = join(folder, `rearguard-${crypto.randomUUID()}`);
     try {
       const fd = openSync(path, 'wx+', 0o600);

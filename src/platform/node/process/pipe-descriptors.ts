@@ -7,8 +7,6 @@ export const UP = 4;
 /** Nothing is sent here. It closes when the process of the pool is gone. */
 export const LIFELINE = 5;
 export const LEASES = 6;
-/** Closed if the machine has no files in memory. */
-export const MESSAGES = 7;
 
 /** The name of the symbol with which the preload marks a worker process. */
 export const MARK = 'rearguard.worker';

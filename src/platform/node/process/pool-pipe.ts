@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { fstatSync, writeSync } from 'node:fs';
+import { writeSync } from 'node:fs';
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import { encodeError } from '../../../base/wire/encode-error.js';
 import type { DownFrame } from '../../../base/wire/worker-frames.js';
@@ -8,8 +8,7 @@ import { noticeOf } from '../../thread-notices.js';
 import type { ParentPort } from '../../threads-js/expose-control.js';
 import { MessageReader, toBytes } from './frame-bytes.js';
 import { WorkerLeaseFile } from './lease-file.js';
-import { MessageFile } from './message-file.js';
-import { DOWN, LEASES, MESSAGES, UP, workerProcess } from './pipe-descriptors.js';
+import { DOWN, LEASES, UP, workerProcess } from './pipe-descriptors.js';
 
 export { endReportsAtLoad } from './preload.js';
 
@@ -25,11 +24,10 @@ export class PoolPipe implements ParentPort {
   private frames: Receive | undefined;
   /** Frames that have arrived before there was anybody to receive them. */
   private held: unknown[] = [];
-  private readonly file: MessageFile | undefined = messageFile();
 
   /** @param unreadable - called if a message cannot be read */
   constructor(unreadable: (error: unknown) => void) {
-    const reader = new MessageReader((message) => this.receive(message), unreadable, this.file);
+    const reader = new MessageReader((message) => this.receive(message), unreadable);
     this.socket = new Socket({
       fd: DOWN,
       readable: true,
@@ -54,7 +52,7 @@ export class PoolPipe implements ParentPort {
 
   /** Writes a message at once, so that it arrives even if this process ends right afterwards. Waits while the pipe is full. */
   post(message: unknown): void {
-    let rest: Uint8Array = toBytes(message, this.file);
+    let rest: Uint8Array = toBytes(message);
     while (rest.length > 0) rest = rest.subarray(write(rest));
   }
 
@@ -92,14 +90,6 @@ export class PoolPipe implements ParentPort {
 
 /** What a worker does when the process of its pool is gone: it gives up its tasks and runs its teardown. */
 const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the process of the pool is gone')) };
-
-function messageFile(): MessageFile | undefined {
-  try {
-    return fstatSync(MESSAGES).isFile() ? new MessageFile(MESSAGES, 'worker') : undefined;
-  } catch {
-    return undefined;
-  }
-}
 
 function write(bytes: Uint8Array): number {
   try {

@@ -25,7 +25,6 @@ import { isOwnEntry, refuseEndlessNesting } from '../start/endless-nesting.js';
 import { type Surroundings, surroundingsOf } from '../start/surroundings.js';
 import { MessageReader, toBytes } from './frame-bytes.js';
 import { LinkLeaseFile } from './lease-file.js';
-import { MessageFile, openMessageFile } from './message-file.js';
 import { DOWN, LIFELINE, UP, workerProcess } from './pipe-descriptors.js';
 import { HAS_GROUP, preloadFlags } from './preload.js';
 
@@ -37,8 +36,6 @@ export const openProcess = (places: number): WorkerCarrier => new WorkerProcess(
 
 class WorkerProcess implements WorkerCarrier {
   readonly leaseFile: LinkLeaseFile;
-  /** Carries large messages. Undefined if the machine has no files in memory. */
-  private messageFile: MessageFile | undefined;
   private debugPort: DebugPort | undefined;
   /** Undefined unless it has started. */
   private child: ChildProcess | undefined;
@@ -75,14 +72,12 @@ class WorkerProcess implements WorkerCarrier {
     refuseEndlessNesting(file);
     const surroundings = surroundingsOf(options, true);
     const leases = this.leaseFile.open();
-    const messages = openMessageFile();
-    this.messageFile = messages === undefined ? undefined : new MessageFile(messages, 'pool');
     this.debugPort = takeDebugPort(surroundings);
     let child: ChildProcess;
     try {
-      child = start(file, options, surroundings, [leases, messages ?? 'ignore'], this.debugPort);
+      child = start(file, options, surroundings, leases, this.debugPort);
     } catch (error) {
-      this.closeFiles();
+      this.release();
       throw error;
     }
     if (this.debugPort) this.debugPort.pid = child.pid;
@@ -106,14 +101,13 @@ class WorkerProcess implements WorkerCarrier {
     };
   }
 
-  private closeFiles(): void {
+  private release(): void {
     this.leaseFile.close();
-    this.messageFile?.close();
     this.debugPort?.release();
   }
 
   private post(message: unknown): void {
-    const bytes = toBytes(message, this.messageFile);
+    const bytes = toBytes(message);
     const down = this.child?.stdio[DOWN] as Writable | undefined;
     if (down?.writable) down.write(bytes);
   }
@@ -125,7 +119,7 @@ class WorkerProcess implements WorkerCarrier {
     const finish = (): void => {
       if (!end || !this.leaseFile.isOpen) return;
       clearTimeout(timer);
-      this.closeFiles();
+      this.release();
       // Another process may still hold them open.
       for (const pipe of this.child?.stdio ?? []) pipe?.destroy();
       if (this.fatal) events.error(this.fatal.error);
@@ -152,7 +146,6 @@ class WorkerProcess implements WorkerCarrier {
         else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
       },
       (error) => this.unreadable(error),
-      this.messageFile,
     );
     up.on('data', (chunk: Buffer) => reader.push(chunk));
     // A pipe to a process that has ended can fail. Its end is reported in another way.
@@ -182,7 +175,7 @@ function start(
   file: URL,
   options: ThreadOptions,
   { flags, env, cwd }: Surroundings,
-  files: (number | 'ignore')[],
+  leaseFd: number,
   debugPort: DebugPort | undefined,
 ): ChildProcess {
   const output = options.logs ? 'pipe' : 'inherit';
@@ -205,7 +198,7 @@ function start(
     env,
     // Signals of the terminal then reach neither the worker nor its commands.
     detached: HAS_GROUP,
-    stdio: ['ignore', output, output, 'pipe', 'pipe', 'pipe', ...files],
+    stdio: ['ignore', output, output, 'pipe', 'pipe', 'pipe', leaseFd],
     windowsHide: true,
   } as SpawnOptions);
 }
