@@ -19,7 +19,6 @@ export const alias = [
   { find: /^#opentelemetry$/, replacement: at('src/addons/monitor/otel/installed-api.ts') },
   { find: /^#nats-client$/, replacement: at('src/addons/nats/client/installed-client.ts') },
   { find: /^#nats-jetstream$/, replacement: at('src/addons/nats/client/installed-jetstream.ts') },
-  { find: /^#nats-kv$/, replacement: at('src/addons/nats/client/installed-kv.ts') },
   { find: /^#worker-platform$/, replacement: at('src/platform/node/node-worker.ts') },
   // The build makes these files.
   { find: /^#report-page$/, replacement: at('dist/report/page.js') },

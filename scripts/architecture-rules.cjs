@@ -158,7 +158,7 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^src/',
-        pathNot: '^src/(platform/node|addons/(journal|nats|monitor/(board|report)|plugin|command))/',
+        pathNot: '^src/(platform/node|addons/(journal|nats|monitor/report|plugin|command))/',
       },
       to: { dependencyTypes: ['core'] },
     },

@@ -43,7 +43,6 @@ const alias = {
   '#opentelemetry': resolve('src/addons/monitor/otel/installed-api.ts'),
   '#nats-client': resolve('src/addons/nats/client/installed-client.ts'),
   '#nats-jetstream': resolve('src/addons/nats/client/installed-jetstream.ts'),
-  '#nats-kv': resolve('src/addons/nats/client/installed-kv.ts'),
   '#threads-js': resolve('dist/threads-js'),
   '#report-page': resolve('dist/report/page.js'),
 };

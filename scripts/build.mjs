@@ -88,11 +88,9 @@ const PACKAGE = [
     input: {
       ...sources(ENTRIES.filter((name) => name !== 'worker')),
       'command/rearguard': 'src/addons/command/rearguard.ts',
-      'command/rearguard-host': 'src/addons/command/rearguard-host.ts',
       'peers/opentelemetry': 'src/addons/monitor/otel/installed-api.ts',
       'peers/nats-client': 'src/addons/nats/client/installed-client.ts',
       'peers/nats-jetstream': 'src/addons/nats/client/installed-jetstream.ts',
-      'peers/nats-kv': 'src/addons/nats/client/installed-kv.ts',
     },
     resolve: { alias: { 'cli-cursor': resolve('scripts/bundling/no-cursor.mjs') } },
     plugins: [licences(), builtinsWithoutImport(), asciiOnly(), partsOfRxjs([licences()]), commonJs()],

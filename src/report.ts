@@ -1,11 +1,10 @@
 /**
- * Reports on a run, to people and to tools: a board with metrics while it lasts, and a page and a trace after its end. Node only.
+ * Writes an HTML report or a trace of a run. Node only.
  *
  * @module rearguard/report
  * @group Reference
  */
 
-export { type Board, type BoardOptions, serveBoard } from './addons/monitor/board/serve-board.js';
 export type { Reportable } from './addons/monitor/report/observed-pool.js';
 export { type ReportOptions, report } from './addons/monitor/report/report.js';
 export { trace } from './addons/monitor/report/trace.js';

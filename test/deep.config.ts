@@ -8,7 +8,7 @@ import { fullSize, ROOT, tier } from './support/tiers.js';
 /** The oldest server that is supported runs all of these, and the newest runs the faults. */
 const onServer = (name: string, server: string, ...include: string[]) => ({
   extends: true as const,
-  test: { name, include, env: { NATS_SERVER_BIN: server, REAL_NATS: '1' } },
+  test: { name, include, env: { NATS_SERVER_BIN: server } },
 });
 
 export default defineConfig({
@@ -29,7 +29,7 @@ export default defineConfig({
     isolate: false,
     projects: [
       fullSize('explorer'),
-      onServer('nats', CACHED, 'test/{nats,contract}/**/*.test.ts'),
+      onServer('nats', CACHED, 'test/nats/**/*.test.ts'),
       onServer('nats-newest', CACHED_NEWEST, 'test/nats/faults/*.test.ts', 'test/nats/permissions.test.ts'),
       { extends: true, test: { name: 'chaos', include: ['test/chaos/*.test.ts'] } },
       fullSize('properties'),

@@ -9,12 +9,12 @@ import {
 } from 'rearguard';
 import { config, from } from 'rxjs';
 import { expect, it } from 'vitest';
-import { describeBoth, type Job } from '../support/contract/constructors.js';
+import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
 import { all, fixture, latest, report, until } from '../support/mission.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 
-describeBoth((hire) => {
+describeContract((hire) => {
   it('errors with all that the solver has thrown, and releases the scheduler', async () => {
     const scheduler = endlessJobs({ fault: 'throw' });
     const error = (await report(hire().mission(scheduler))).failure?.error as TaskError;
@@ -123,7 +123,7 @@ describeBoth((hire) => {
     ['never gets ready', { worker: fixture('exposes-nothing.worker.mjs'), startTimeout: 20 }, /20 ms/],
   ])('says why if the worker file %s', async (_, options, why) => {
     const crew = hire(options);
-    const error = await crew.failure(crew.mission(jobs(1)));
+    const error = await new Promise<Error>((error) => crew.mission(jobs(1)).subscribe({ error }));
     expect(error).toBeInstanceOf(SpawnError);
     expect(withoutExtensions(`${error.message} ${error.cause}`)).toMatch(why);
   });

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { fromDemand, fromThread, OptionError, type Scheduler, WorkerLostError } from 'rearguard';
 import { firstValueFrom, from, mergeMap, take } from 'rxjs';
 import { expect, it } from 'vitest';
-import { describeBoth, type Job } from '../support/contract/constructors.js';
+import { describeContract, type Job } from '../support/contract/constructors.js';
 import { jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
 import { all, fixture, report, until } from '../support/mission.js';
 
@@ -29,7 +29,7 @@ const SCHEDULERS: Record<string, (tasks: Job[]) => Scheduler<Job>> = {
   fromThread: (tasks) => fromThread<Job>(fixture('contract-scheduler.worker.mjs'), tasks),
 };
 
-describeBoth((hire) => {
+describeContract((hire) => {
   it.each(Object.entries(SCHEDULERS))('takes tasks from %s', async (_, make) => {
     expect(await all(hire().mission(make(jobs(20)), { queueCapacity: 4 }))).toEqual(range(20));
   });

@@ -1,11 +1,11 @@
 import { firstValueFrom, Subject, take } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RevocableTasks } from '../../src/base/wire/task-claims.js';
-import { describeBoth, type Job } from '../support/contract/constructors.js';
+import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
 import { all, expectEnd, latest, report, until } from '../support/mission.js';
 
-describeBoth((hire) => {
+describeContract((hire) => {
   it('gives each task exactly one outcome', async () => {
     const crew = hire({ size: 2 });
     const deadLetters = letterBox();
@@ -103,7 +103,6 @@ describeBoth((hire) => {
     else await pool$.terminate(reason);
     await until(pool$.quorum$, ({ allStopped }) => allStopped);
     expect(await expectEnd(pool$)).toMatchObject({ done: 0, cancelled: scheduler.pulled });
-    await crew.dismiss();
     await expect.poll(() => errors).toEqual(how === 'unsubscribe' ? [] : [reason]);
     expect([scheduler.released, crew.all('abort'), crew.all('teardown').length]).toEqual([1, [0], 1]);
   });

@@ -2,11 +2,11 @@ import { Readable } from 'node:stream';
 import { OptionError, PoolClosedError, QueueFullError, solveWith, TaskError } from 'rearguard';
 import { from } from 'rxjs';
 import { expect, it } from 'vitest';
-import { describeBoth, type Job } from '../support/contract/constructors.js';
+import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, range, sorted } from '../support/contract/jobs.js';
 import { all, latest, until } from '../support/mission.js';
 
-describeBoth((hire) => {
+describeContract((hire) => {
   it('serves run, solve, map, iterate, transform and solveWith at the same time', async () => {
     const pool = hire({ size: 2 }).open();
     const results = await Promise.all([
@@ -22,10 +22,9 @@ describeBoth((hire) => {
     expect(latest(pool.status$)).toMatchObject({ phase: 'running', done: 300 });
   });
 
-  it('reports outcomes with their facts', async ({ task }) => {
+  it('reports outcomes with their facts', async () => {
     const tasks: Job[] = [{ n: 7 }, { n: 8, fault: 'throw' }];
-    const where = task.suite?.name.includes('many machines') && { host: expect.any(String) };
-    const facts = { ...where, workerId: expect.any(Number), queuedMs: expect.any(Number), ranMs: expect.any(Number) };
+    const facts = { workerId: expect.any(Number), queuedMs: expect.any(Number), ranMs: expect.any(Number) };
     expect(
       await all(
         hire()

@@ -1,9 +1,9 @@
 import { openPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { warnings } from '../support/fleet/fleet.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { closed, fixture, open } from '../support/mission.js';
 import { start } from '../support/programs.js';
+import { warnings } from '../support/warnings.js';
 
 expectNothingLeftBehind();
 

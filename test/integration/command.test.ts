@@ -264,13 +264,7 @@ describe('rearguard run that has to end early', () => {
 
 describe('the command', () => {
   it('tells what it can do, on one screen', async () => {
-    for (const args of [
-      ['--help'],
-      ['run', '--help'],
-      ['journal', '--help'],
-      ['host', '--help'],
-      ['server', '--help'],
-    ]) {
+    for (const args of [['--help'], ['run', '--help'], ['journal', '--help'], ['server', '--help']]) {
       const { code, stdout, stderr } = await runCommand(args);
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
       expect((await runCommand(args.with(-1, '-h'))).stdout).toBe(stdout);
@@ -285,7 +279,6 @@ describe('the command', () => {
     [[], 'rearguard COMMAND'],
     [['rum'], 'did you mean rearguard run?'],
     [['solve.js'], 'did you mean rearguard run solve.js?'],
-    [['host'], 'rearguard host: --name is missing'],
   ])('refuses %j', async (args, message) => {
     const { code, stdout, stderr } = await runCommand(args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });

@@ -3,8 +3,6 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { openPool, workerPool } from 'rearguard';
 import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
-import { natsPool } from 'rearguard/nats';
-import { inlineNats } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { isSameJob, jobOf } from '../../src/addons/journal/job/job-identity.js';
@@ -111,13 +109,6 @@ it.each([false, true])('a journal knows its job after its first line was deleted
   const { error } = await run({ journal: { job: 'June' } });
   expect(String(error)).toContain('of [a function, May], not of [a function, June]');
   expect(await run({ scheduler: numbered(3), journal: { job: 'May' } })).toMatchObject({ ran: [2], error: undefined });
-});
-
-it('hosts are known by the name of their pool', async () => {
-  const { run, path } = job({ scheduler: numbered(1) });
-  await run();
-  const options = { connection: inlineNats(), name: 'resize', scheduler: numbered(1), journal: fileJournal(path) };
-  await expect(lastValueFrom(natsPool(options))).rejects.toThrow('of [a function], not of [the hosts of "resize"]');
 });
 
 it('the command refuses another --id, goes on with --force, and tells the job', async () => {

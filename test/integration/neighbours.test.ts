@@ -1,10 +1,8 @@
 import { openPool, type Pool, type PoolOptions, TaskError, WorkerLostError } from 'rearguard';
-import { openNatsPool, serveWorkers } from 'rearguard/nats';
-import { inlineNats } from 'rearguard/testing';
 import { ReplaySubject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
-import { all, type Deed, echoes, fixture, typedFixture, until, workersIn } from '../support/mission.js';
+import { all, type Deed, echoes, typedFixture, until, workersIn } from '../support/mission.js';
 
 const upTo = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
@@ -18,19 +16,6 @@ async function passBlockedTask(pool: Pick<Pool<Deed, unknown>, 'run'>, held: Gat
   held.open();
   expect(await blocked).toBe('last');
 }
-
-it.each([1, 4])('on a host with concurrency %i, nothing waits behind a blocked task', async (concurrency) => {
-  const where = { connection: inlineNats(), name: 'neighbours' };
-  const host = serveWorkers({ ...where, worker: fixture('neighbours.worker.mjs'), size: 2, concurrency });
-  const pool = openNatsPool<Deed, unknown>(where);
-  const held = gate('process');
-  onTestFinished(async () => {
-    held.open();
-    await pool.close();
-    await host.close();
-  });
-  await passBlockedTask(pool, held);
-});
 
 describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   /** Opens a pool whose workers are all ready, and whose batches have grown. */

@@ -2,8 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { openPool, type PoolOptions, SpawnError, TaskTimeoutError } from 'rearguard';
-import { openNatsPool, serveWorkers } from 'rearguard/nats';
-import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver } from 'rearguard/worker';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCommand } from '../support/command.js';
@@ -73,17 +72,6 @@ it('does not wait for a plain function at a time limit or at terminate', async (
   await spins.arrived(1);
   await pool.terminate();
   expect(await call).toBe('cancelled');
-});
-
-it('serves as the worker of a host, which ends it at a time limit', async () => {
-  const where = { connection: inlineNats(), name: 'plain' };
-  const host = serveWorkers({ ...where, worker: plain, size: 1, spread: true });
-  const pool = openNatsPool<unknown, unknown>({ ...where, ...PATIENT });
-  const stuck = pool.run([gate('process').cells], { solver: 'waitOnce', timeout: 50 });
-  await expect(stuck).rejects.toBeInstanceOf(TaskTimeoutError);
-  expect(await pool.run([1, 2])).toEqual([1, 2]);
-  await pool.close();
-  await host.close();
 });
 
 it('takes what Piscina.move returns: a call moves it, and a stream copies it', async () => {

@@ -14,8 +14,7 @@ import {
   workerPool,
 } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
-import { openNatsPool, serveWorkers } from 'rearguard/nats';
-import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
 import { exposeScheduler, exposeSolver, type Solve, type SolverHooks } from 'rearguard/worker';
 import { take } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -40,19 +39,14 @@ const centsOf = (value: unknown): unknown => {
 };
 const json: Serializer = { encode: JSON.stringify, decode: JSON.parse };
 
-describe.each(['thread', 'process', 'inline', 'host'] as const)('a serializer, by %s', (place) => {
+describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (place) => {
   let pool: Pool<Echo, unknown>;
-  let host: ReturnType<typeof serveWorkers> | undefined;
   beforeAll(() => {
     const options = { size: 1, serializer, setupData: order(1), logs: 'capture' } as const;
-    const where = { connection: inlineNats(), name: 'orders' };
-    if (place === 'host') host = serveWorkers({ ...where, worker: file, size: 1, setupData: 1 });
-    if (place === 'host') pool = openNatsPool({ ...where, serializer });
-    else pool = place === 'inline' ? openPool(inlineEcho(), options) : openPool(file, { ...options, isolation: place });
+    pool = place === 'inline' ? openPool(inlineEcho(), options) : openPool(file, { ...options, isolation: place });
   });
   afterAll(async () => {
     await pool.close();
-    await host?.close();
   });
 
   it('brings instances across in tasks, results, child tasks and reports', async () => {

@@ -4,8 +4,6 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { openPool, type Pool, type PoolOptions, solveWith, type TaskError, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
-import { inlineNats } from 'rearguard/testing';
 import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fromText, toText } from '../../src/addons/journal/format/value-text.js';
@@ -205,34 +203,7 @@ describe('beside threads.js', () => {
     expect(await all(next$)).toMatchObject([{ next: 2 }]);
   });
 
-  it('takes such a file in a host', async () => {
-    const where = { connection: inlineNats(), name: 'threads' };
-    const host = serveWorkers({ ...where, worker: file('faults.worker.mjs'), size: 1, spread: true });
-    const pool = openNatsPool<unknown, unknown>(where);
-    const { buffer } = Uint8Array.of(7);
-    expect(await pool.run([Transfer(buffer)], { solver: 'echo' })).toEqual(buffer);
-    expect(await all(pool.solve([[FALSY]], { solver: 'each' }))).toEqual(FALSY);
-    await pool.close();
-    await host.close();
-  });
-
   const centsOf = (money: unknown): unknown => money instanceof Money && money.cents;
-
-  it('applies the serializers across hosts, and refuses them in a stored run', async () => {
-    const where = { connection: inlineNats(), name: 'money' };
-    const host = serveWorkers({ ...where, worker: file('module.worker.mjs'), size: 1, spread: true });
-    const pool = openNatsPool<unknown, unknown>({ ...where, checkClones: true });
-    expect(centsOf(await pool.run([new Money(21)], { solver: 'double' }))).toBe(42);
-    expect((await all(pool.solve([[2]], { solver: 'coins' }))).map(centsOf)).toEqual([1, 1]);
-    await expect(pool.run([new Money(5)], { solver: 'withdraw' })).rejects.toMatchObject({
-      cause: expect.any(NoFunds),
-    });
-    await expect(pool.run([[new Money(1)]], { solver: 'echo' })).rejects.toThrow('task[0][0] is a Money');
-    await pool.close();
-    const run$ = natsPool({ ...where, solver: 'double', scheduler: [[new Money(1)]] });
-    await expect(all(run$)).rejects.toThrow('the serializers of threads.js cannot be used with natsPool');
-    await host.close();
-  });
 
   it('applies the serializers to what a journal stores', async () => {
     const path = join(temporaryFolder(), 'money.jsonl');

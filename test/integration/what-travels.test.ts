@@ -1,31 +1,16 @@
 import { openPool } from 'rearguard';
-import { openNatsPool, serveWorkers } from 'rearguard/nats';
-import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
 import { whatTravels } from '../compat/browser/app/travellers.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, open } from '../support/mission.js';
+import { open } from '../support/mission.js';
 import { travelColumn } from '../support/travel-table.js';
 
 expectNothingLeftBehind();
 
-async function openHosted() {
-  const where = { connection: inlineNats(), name: 'travels' };
-  const host = serveWorkers({ ...where, worker: anyWorker, size: 1 });
-  const pool = openNatsPool<Deed, unknown>({ ...where, checkClones: true });
-  return {
-    run: (task: Deed) => pool.run(task),
-    async [Symbol.asyncDispose]() {
-      await pool.close();
-      await host.close();
-    },
-  };
-}
-
 const WAYS = {
   threads: () => open({ size: 1, checkClones: true }),
   processes: () => open({ size: 1, checkClones: true, isolation: 'process' }),
-  hosts: openHosted,
 };
 
 it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (column, openWay) => {
@@ -41,14 +26,11 @@ it('inline workers get what threads get', async () => {
   expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
 });
 
-it.each([
-  ['processes', 'another process'],
-  ['hosts', 'another machine'],
-] as const)('a result that cannot travel from %s fails its task once, with its path', async (way, where) => {
-  await using pool = await WAYS[way]();
+it('a result that cannot travel from a process fails its task once, with its path', async () => {
+  await using pool = await WAYS.processes();
   await expect(pool.run({ do: 'blob' })).rejects.toMatchObject({
     attempts: 1,
-    message: expect.stringContaining(`result.content is a Blob, which cannot be sent to ${where}`),
+    message: expect.stringContaining('result.content is a Blob, which cannot be sent to another process'),
   });
 });
 

@@ -2,7 +2,7 @@ import { type OpenPoolOptions, OptionError, openPool, QueueFullError, workerPool
 import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { pass, settle, sleep } from '../support/fleet/fleet.js';
+import { pass, settle, sleep } from '../support/fake-time.js';
 import { all, latest } from '../support/mission.js';
 
 const pools: { terminate(): Promise<void> }[] = [];

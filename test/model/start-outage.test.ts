@@ -2,8 +2,9 @@ import { type OpenPoolOptions, openPool, PoolClosedError, SpawnError, workerPool
 import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type Chore, chores, pass, resultsOf, settle, sleep, warnings, withFleet } from '../support/fleet/fleet.js';
+import { pass, settle, sleep } from '../support/fake-time.js';
 import { all, expectConservation, latest } from '../support/mission.js';
+import { warnings } from '../support/warnings.js';
 
 /** A database to which workers connect in `setup`. */
 function database(isUp = true) {
@@ -24,21 +25,11 @@ function database(isUp = true) {
   return db;
 }
 
-/** A `setup` that works once. After that it fails, but only after a second. */
-function failingLate() {
-  let tries = 0;
-  return async (): Promise<void> => {
-    if (tries++ === 0) return;
-    await sleep(1_000);
-    throw new Error('no database');
-  };
-}
-
 const refused = { status: 'rejected', reason: { name: 'SpawnError', cause: { message: 'no database' } } };
 /** Each task needs a new worker, so an outage is felt at once. */
 const recycle = { afterTasks: 1, overlap: false };
 
-describe('on one machine', () => {
+describe('when workers fail to start', () => {
   const pools: { terminate(): Promise<void> }[] = [];
   let told: ReturnType<typeof warnings>;
 
@@ -221,62 +212,4 @@ describe('on one machine', () => {
     expect(await settle('close', [pool.close()])).toMatchObject([{ status: 'fulfilled' }]);
     expect(await call).toBeInstanceOf(SpawnError);
   });
-});
-
-describe('a host', () => {
-  const workerOn = ({ setup }: { setup(): void }) => inlineWorker(({ name }: Chore) => name, { setup });
-
-  it('gives its tasks back, says why, and serves again after the outage', () =>
-    withFleet(async (fleet) => {
-      const told = warnings();
-      const db = database();
-      const host = fleet.host({ worker: workerOn(db), size: 2, recycle });
-      const pool = fleet.open();
-      await settle('ready', [pool.ready]);
-      db.isUp = false;
-      const calls = chores(6).map((chore) => pool.run(chore));
-      await pass(20_000);
-      expect(latest(host.status$).phase).toBe('connecting');
-      expect(`${told}`).toMatch(/host h0 .*no database.*keeps trying/);
-      const other = fleet.host();
-      expect(await settle('the calls', calls)).toMatchObject(chores(6).map(({ name }) => ({ value: name })));
-      await settle('the other has left', [other.close()]);
-      db.isUp = true;
-      expect(await settle('a call', [pool.run({ name: 'back' })])).toMatchObject([{ value: 'back' }]);
-    }));
-
-  it('finishes a stored run through outages, the first at its start', () =>
-    withFleet(async (fleet) => {
-      warnings();
-      let tries = 0;
-      const setup = (): void => {
-        if (tries++ % 8 < 5) throw new Error('no database');
-      };
-      fleet.host({ worker: workerOn({ setup }), recycle });
-      const results = await resultsOf(fleet.run(chores(10)));
-      expect(results.sort()).toEqual(chores(10).map(({ name }) => name));
-    }));
-
-  it('leaves without an error if a setup fails meanwhile', () =>
-    withFleet(async (fleet) => {
-      const host = fleet.host({ worker: workerOn({ setup: failingLate() }), size: 2 });
-      await pass(500);
-      expect(await settle('it has left', [host.close()])).toMatchObject([{ status: 'fulfilled' }]);
-    }));
-
-  it('has its own size, but the pool has the rate', () =>
-    withFleet(async (fleet) => {
-      fleet.host();
-      const pool = fleet.open();
-      expect(() => pool.resize(2)).toThrow(/hosts set their own size/);
-      pool.setRate({ limit: 1, perMs: 10_000 });
-      await settle(
-        'the calls',
-        chores(3).map((chore) => pool.run(chore)),
-      );
-      expect(fleet.executions.at(-1)?.from).toBeGreaterThanOrEqual(20_000);
-      const run = fleet.run(chores(1));
-      expect(() => run.pool$.setRate(undefined)).toThrow(/rate of a natsPool cannot change/);
-      await resultsOf(run);
-    }));
 });

@@ -3,14 +3,12 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from '@nats-io/transport-node';
-import { natsPool, serveWorkers } from 'rearguard/nats';
-import { inlineWorker } from 'rearguard/testing';
-import { lastValueFrom } from 'rxjs';
 import { generate } from 'selfsigned';
 import { expect, it, onTestFinished } from 'vitest';
 import { startComplete } from '../support/nats/cluster.js';
 import { GUIDE_FILES, type GuideServers, startAsInGuide } from '../support/nats/guide-servers.js';
-import { ROOT, start } from '../support/programs.js';
+import { echoThroughQueue } from '../support/nats/queue-job.js';
+import { ROOT } from '../support/programs.js';
 
 async function started(...args: Parameters<typeof startAsInGuide>): Promise<GuideServers> {
   const site = await startComplete(() => startAsInGuide(...args));
@@ -24,10 +22,8 @@ async function expectClosedToStrangers({ servers, nodes }: GuideServers, more = 
 }
 
 async function expectToRunAJob(site: GuideServers, more = {}, replicas = 1): Promise<void> {
-  const [name, worker] = ['divisors', inlineWorker((n: number) => 2 * n)];
-  await using _host = serveWorkers({ connection: { ...site.as('host'), ...more }, name, worker, size: 1 });
-  const connection = { ...site.as('controller'), ...more };
-  expect(await lastValueFrom(natsPool({ connection, name, replicas, scheduler: [21] }))).toBe(42);
+  const connection = { ...site.as('admin'), ...more };
+  expect(await echoThroughQueue({ connection, name: 'numbers', replicas }, [42])).toEqual([42]);
 }
 
 it('the pages show no configuration of a server but those that are started here', () => {
@@ -39,18 +35,11 @@ it('the pages show no configuration of a server but those that are started here'
   expect(blocks.map(([, block]) => block)).toEqual(files.map((file) => readFileSync(join(GUIDE_FILES, file), 'utf8')));
 });
 
-it('one server runs the first job with the commands of the guide, and refuses strangers', async () => {
+it('one server runs a job with a login in its address, and refuses strangers', async () => {
   const site = await started('nats-server.conf');
   await expectClosedToStrangers(site);
-  const folder = join(ROOT, 'build/examples/many-machines');
-  const args = `host --name divisors --worker divisors.worker.js --size 1 --connection nats://${site.servers[0]} --user host --inbox-prefix _INBOX_host`;
-  const command = [join(ROOT, 'dist/node/command/rearguard.js'), ...args.split(' ')];
-  start('node', command, folder, { NATS_PASSWORD: site.as('host').pass });
-  const NATS_URL = `nats://controller:${site.as('controller').pass}@${site.servers[0]}`;
-  expect(await start('node', ['divisors.js'], folder, { NATS_URL }).ended).toMatchObject({
-    code: 0,
-    stdout: 'the most divisors up to 100,000 has 83160: 128\n',
-  });
+  const connection = `nats://admin:${site.as('admin').pass}@${site.servers[0]}`;
+  expect(await echoThroughQueue({ connection, name: 'numbers' }, [42])).toEqual([42]);
 });
 
 it('a server with TLS runs a job, and refuses strangers', async () => {

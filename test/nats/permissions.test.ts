@@ -1,33 +1,23 @@
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { workerPool } from 'rearguard';
-import { natsPool, openNatsPool, openNatsQueue, serveWorkers } from 'rearguard/nats';
+import { openNatsQueue } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type GuideServers, startAsInGuide } from '../support/nats/guide-servers.js';
 
-const name = 'divisors';
 let site: GuideServers;
 beforeAll(async () => {
   site = await startAsInGuide('nats-server.conf');
   return site.close;
 });
 
-/** Returns its task. It fails `fail`, and gives `parent` a child. */
-const worker = inlineWorker<string, string>((task, { enqueue }) => {
+/** Returns its task. It fails `fail`. */
+const worker = inlineWorker<string, string>((task) => {
   if (task === 'fail') throw new Error('no');
-  if (task === 'parent') enqueue('child');
   return task;
 });
-
-function serve(): void {
-  const host = serveWorkers({ connection: site.as('host'), name, worker, size: 1 });
-  onTestFinished(() => host.close());
-}
-
-const run = (scheduler: string[], more = {}): Promise<unknown[]> =>
-  lastValueFrom(natsPool({ connection: site.as('controller'), name, scheduler, ...more }).pipe(toArray()));
 
 async function login(user: string): Promise<NatsConnection> {
   const nc = await connect(site.as(user));
@@ -51,79 +41,6 @@ async function expectNoSubscribe(user: string, subject: string): Promise<void> {
   expect(await heard).toMatchObject({ message: expect.stringContaining('Permissions Violation for Subscription') });
 }
 
-describe('a host with the permissions of the guide', () => {
-  it('does its work, with large tasks and results too', async () => {
-    serve();
-    const large = 'x'.repeat(2 ** 20);
-    const letters: number[] = [];
-    const deadLetters = { next: ({ index }: { index: number }) => letters.push(index) };
-    expect((await run(['a', large, 'fail'], { deadLetters })).sort()).toEqual(['a', large]);
-    expect(letters).toEqual([2]);
-    await using pool = openNatsPool({ connection: site.as('controller'), name });
-    expect(await pool.run('b')).toBe('b');
-    expect(await pool.run(large)).toBe(large);
-  });
-
-  it('can enqueue child tasks', async () => {
-    serve();
-    expect(await run(['parent'])).toEqual(['parent', 'child']);
-  });
-
-  it('can fail a task, which ends a run without deadLetters', async () => {
-    serve();
-    await expect(run(['fail'])).rejects.toMatchObject({ name: 'TaskError' });
-  });
-
-  it('can read and delete the tasks of other hosts', async () => {
-    serve();
-    await run(['a']);
-    await jetstream(await login('controller')).publish(`rg.${name}.requests.other`, 'for another host');
-    const [nc, stream, filter] = [await login('host'), `RG_${name}_REQUESTS`, `rg.${name}.requests.other`];
-    const { streams, consumers } = await jetstreamManager(nc, { checkAPI: false });
-    const info = await consumers.add(stream, { name: 'curious', filter_subject: filter, ack_policy: 'none' });
-    expect((await jetstream(nc).consumers.getConsumerFromInfo(info).next())?.string()).toBe('for another host');
-    expect(await streams.purge(stream, { filter })).toMatchObject({ purged: 1 });
-  });
-
-  it('can read the settings and the size of any stream', async () => {
-    await (await jetstreamManager(await login('controller'))).streams.add({ name: 'OTHER' });
-    const { streams } = await jetstreamManager(await login('host'), { checkAPI: false });
-    expect(await streams.info('OTHER')).toMatchObject({ config: { name: 'OTHER' }, state: { bytes: 0 } });
-  });
-
-  it.each([
-    ['send tasks to another host', 'rg.divisors.requests.other'],
-    ['send orders to another host', 'rg.divisors.host.other'],
-    ['follow the answers of other hosts', '$JS.API.CONSUMER.CREATE.RG_divisors_REPLIES.curious'],
-    ['follow the tasks of another pool', '$JS.API.CONSUMER.CREATE.RG_other_REQUESTS.curious'],
-    ['send orders to all hosts', 'rg.divisors.hosts'],
-    ['write a checkpoint', 'rg.divisors.state.main'],
-    ['create a stream', '$JS.API.STREAM.CREATE.NEW'],
-    ['delete a stream', '$JS.API.STREAM.DELETE.RG_divisors_main_STATE'],
-    ['purge a stream', '$JS.API.STREAM.PURGE.RG_divisors_main_RESULTS'],
-    ['get a stored message', '$JS.API.STREAM.MSG.GET.RG_divisors_main_RESULTS'],
-    ['follow a stream', '$JS.API.CONSUMER.CREATE.RG_divisors_main_RESULTS'],
-  ])('may not %s', (_what, subject) => expectNoPublish('host', subject));
-
-  it.each([
-    ['the tasks of another pool', 'rg.other.requests.*'],
-    ['the replies to other users', '_INBOX.>'],
-  ])('may not read %s', (_what, subject) => expectNoSubscribe('host', subject));
-
-  it('fails where it may not serve that pool, or not hear answers, and says so', async () => {
-    const other = serveWorkers({ connection: site.as('host'), name: 'other', worker, size: 1 });
-    await expect(other.closed).rejects.toMatchObject({
-      name: 'ConnectionError',
-      message: expect.stringContaining('cannot subscribe to rg.other.hosts'),
-    });
-    const deaf = serveWorkers({ connection: { ...site.as('host'), inboxPrefix: '_INBOX' }, name, worker, size: 1 });
-    await expect(deaf.closed).rejects.toMatchObject({
-      name: 'ConnectionError',
-      message: expect.stringContaining('inboxPrefix'),
-    });
-  });
-});
-
 describe('a queue with the permissions of the guide', () => {
   const EMPTY = { waiting: 0, held: 0, dead: 0 };
   function open(user: string) {
@@ -136,7 +53,7 @@ describe('a queue with the permissions of the guide', () => {
   const take = async () => (await jetstream(await login('consumer')).consumers.get('RG_texts_TASKS', 'workers')).next();
 
   beforeAll(async () => {
-    await using queue = openNatsQueue({ connection: site.as('controller'), name: 'texts' });
+    await using queue = openNatsQueue({ connection: site.as('admin'), name: 'texts' });
     await queue.counts();
   });
 
@@ -147,7 +64,7 @@ describe('a queue with the permissions of the guide', () => {
     for await (const { data } of open('consumer').deadLetters()) letters.push(data);
     expect(letters).toEqual(['fail']);
     await (await jetstreamManager(await login('consumer'), { checkAPI: false })).streams.purge('RG_texts_DEAD');
-    expect(await open('controller').counts()).toEqual(EMPTY);
+    expect(await open('admin').counts()).toEqual(EMPTY);
   });
 
   it('runs a task alone that was delivered before', async () => {

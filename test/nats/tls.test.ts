@@ -1,11 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { natsPool, serveWorkers } from 'rearguard/nats';
-import { lastValueFrom, toArray } from 'rxjs';
 import { generate } from 'selfsigned';
 import { afterAll, describe, expect, it } from 'vitest';
-import { fixture } from '../support/mission.js';
+import { echoThroughQueue } from '../support/nats/queue-job.js';
 import { natsServer } from '../support/nats/server.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'rearguard-tls-'));
@@ -29,21 +27,18 @@ describe('over TLS with a CA of its own', () => {
 
   it('runs a pool', async () => {
     const connection = { servers: `localhost:${server().port}`, tls: { caFile: certFile } };
-    const host = serveWorkers({ connection, name: 'secret', worker: fixture('any.worker.mjs'), size: 1 });
-    const pool$ = natsPool({ connection, name: 'secret', scheduler: (from) => [{ do: 'echo', value: 7 }].slice(from) });
-    expect(await lastValueFrom(pool$.pipe(toArray()))).toEqual([7]);
-    await host.close();
+    expect(await echoThroughQueue({ connection, name: 'secret' }, [7])).toEqual([7]);
   });
 
   it('names a CA file that is missing', async () => {
     const connection = { servers: `localhost:${server().port}`, tls: { caFile: join(folder, 'gone.pem') } };
-    const host = serveWorkers({ connection, name: 'secret', worker: fixture('any.worker.mjs'), size: 1 });
-    await expect(host.closed).rejects.toThrow(/a file for TLS cannot be read; check tls\.caFile.*gone\.pem/);
+    const job = echoThroughQueue({ connection, name: 'secret' });
+    await expect(job).rejects.toThrow(/a file for TLS cannot be read; check tls\.caFile.*gone\.pem/);
   });
 
   it('does not trust a server that the CA does not know', async () => {
-    const pool$ = natsPool({ connection: server().url, name: 'secret', scheduler: () => [] });
-    await expect(lastValueFrom(pool$.pipe(toArray()))).rejects.toMatchObject({
+    const job = echoThroughQueue({ connection: server().url, name: 'secret' });
+    await expect(job).rejects.toMatchObject({
       name: 'ConnectionError',
       message: expect.stringContaining(`127.0.0.1:${server().port}: TLS has failed`),
     });

@@ -39,7 +39,7 @@ export const NEED_OWN_PROCESS: string[] = filesWith(
 );
 
 /** These files grow with `PROPERTY_RUNS`. */
-const SIZED = filesWith(/\/(property-runs|fleet\/promises)\.js'/);
+const SIZED = filesWith(/\/property-runs\.js'/);
 
 /** The first tier leaves these worlds of the explorer to the deep one. */
 export const LARGE_WORLDS = 'test/model/explorer-large.test.ts';

@@ -1,6 +1,5 @@
 // What a library exports without writing its types. Its declarations must get along with the names that are exported.
 import { fromDemand, fromThread, openPool, solveWith, type WorkerOf, workerPool } from 'rearguard';
-import { type HostsOf, openNatsPool } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolvers } from 'rearguard/worker';
 import { map } from 'rxjs';
@@ -9,13 +8,11 @@ const url = new URL('./worker.js', import.meta.url);
 const worker: WorkerOf<typeof import('./worker.js')> = url;
 const plain: WorkerOf<typeof import('./plain.js')> = () => ({ postMessage: () => undefined });
 const tasks: WorkerOf<typeof import('./tasks.js')> = url;
-const name: HostsOf<typeof import('./plain.js')> = 'plain';
 
-export const settings = { worker, plain, tasks, name };
+export const settings = { worker, plain, tasks };
 export const pool = openPool(worker);
 export const plainPool = openPool(plain, { spread: true });
 export const namedPool = openPool(exposeSolvers({ twice: (n: number) => 2 * n }));
-export const remote = openNatsPool({ connection: '', name });
 export const inline = inlineWorker((n: number) => n);
 export const { call, status$, quorum$, logs$ } = namedPool;
 export const scheduler = fromThread(tasks, { upTo: 3 });
@@ -24,6 +21,6 @@ export const sums$ = workerPool({ scheduler, worker, processResult: (sum) => ({ 
 export const operator = solveWith(pool);
 export const outcomes$ = pool.outcomes(scheduler);
 export const done$ = outcomes$.pipe(map((outcome) => (outcome.status === 'done' ? outcome : undefined)));
-export const parts$ = status$.pipe(map((status) => ({ ...status, host: status.workers[0]?.host })));
+export const parts$ = status$.pipe(map((status) => ({ ...status, first: status.workers[0] })));
 export const members$ = quorum$.pipe(map(({ members }) => members));
 export const workers$ = status$.pipe(map(({ phase, workers }) => ({ phase, workers })));

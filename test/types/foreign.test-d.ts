@@ -1,5 +1,4 @@
 import { openPool, type Pool, solveWith, type WorkerOf, type WorkerPool, workerPool } from 'rearguard';
-import { type HostsOf, openNatsPool, serveWorkers } from 'rearguard/nats';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -47,12 +46,6 @@ void openPool(worker, { spread: undefined }).run('a');
 openPool<string, number>(url, { spread: undefined });
 // A parameter that is optional does not need it.
 expectTypeOf(openPool(workerOf<(n: number, radix?: number) => string>())).toEqualTypeOf<Pool<number, string>>();
-
-const name: HostsOf<(a: number, b: number) => string, true> = 'sums';
-expectTypeOf(openNatsPool({ connection: '', name }).run([1, 2])).toEqualTypeOf<Promise<string>>();
-serveWorkers({ connection: '', name, worker: add, spread: true });
-// @ts-expect-error: it needs spread
-serveWorkers({ connection: '', name, worker: add });
 
 // A promise of a handler, and the forms of CommonJS.
 type Length = (text: string) => number;

@@ -10,7 +10,6 @@ import {
   type WorkerPool,
   workerPool,
 } from 'rearguard';
-import { type HostsOf, natsPool, serveWorkers } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeBatchSolver, exposeSolvers } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
@@ -28,11 +27,8 @@ const url = new URL('./named.js', import.meta.url);
 const worker: WorkerOf<Named> = url;
 const factory: WorkerOf<Named> = () => new Worker(url);
 const pool = openPool(worker);
-const name: HostsOf<Named> = 'named';
-const run = { connection: '', name };
 
 drainOnSignals(pool);
-serveWorkers({ ...run, worker });
 expectTypeOf(openPool(worker)).toEqualTypeOf(pool);
 expectTypeOf(openPool(factory)).toEqualTypeOf(pool);
 expectTypeOf(openPool(named)).toEqualTypeOf(pool);
@@ -57,7 +53,6 @@ expectTypeOf(workerPool({ scheduler: [1], worker, solver: 'text' })).toEqualType
 expectTypeOf(
   workerPool({ scheduler: (from) => [from], worker, solver: 'text', processResult: (text) => text.length }),
 ).toEqualTypeOf<WorkerPool<number>>();
-expectTypeOf(natsPool({ ...run, scheduler: () => [1], solver: 'text' })).toEqualTypeOf<WorkerPool<string>>();
 expectTypeOf(of(1).pipe(solveWith(pool, { solver: 'text' }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of(1).pipe(solveWith(worker, { solver: 'text', size: 1 }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of(1).pipe(solveWith(factory, { solver: 'text' }))).toEqualTypeOf<Observable<string>>();
@@ -86,8 +81,6 @@ workerPool({ scheduler: [1], worker: named });
 workerPool({ scheduler: [1], worker });
 // @ts-expect-error: the tasks of another solver
 workerPool({ scheduler: [1], worker, solver: 'words' });
-// @ts-expect-error: no such solver
-natsPool({ ...run, scheduler: () => [1], solver: 'other' });
 // @ts-expect-error: the tasks of another solver
 of(1).pipe(solveWith(pool, { solver: 'words' }));
 // @ts-expect-error: an open pool has its crew
@@ -107,10 +100,3 @@ expectTypeOf(of({ n: 1 }).pipe(solveWith(batch, { window: { size: 2, by: ({ n })
 void rows.run([{ n: 1 }]);
 // @ts-expect-error: no results
 exposeBatchSolver((_rows: number[]) => undefined);
-
-natsPool({
-  ...run,
-  scheduler: (from) => [from],
-  solver: 'text',
-  processResult: (text, n) => text.length + n * 2,
-});

@@ -25,14 +25,6 @@ export const oneOf =
     throw refusal(name, words.length > 2 ? `one of ${words.join(', ')}` : words.join(' or '), text);
   };
 
-export function json(text: string, name: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw refusal(name, 'JSON', text);
-  }
-}
-
 /** A path or a `file:` URL as a URL. */
 export const fileUrl = (file: string): URL => (file.startsWith('file:') ? new URL(file) : pathToFileURL(file));
 

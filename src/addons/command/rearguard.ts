@@ -8,7 +8,6 @@ const HELP = `rearguard COMMAND
   run WORKER [FILE…]  solves tasks, one a line, from files or standard input
   journal FILE        tells what a journal of run holds
   queue add NAME      fills a queue on NATS; also status, dead, retry, discard
-  host                lends the workers of this machine to a pool over NATS
   server              starts a nats-server for a first try
 
 rearguard COMMAND --help tells more, rearguard --version prints the version.`;
@@ -18,7 +17,6 @@ const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<voi
   run: async (args) => (await import('./run/run-command.js')).runCommand(args),
   journal: async (args) => (await import('./journal/journal-command.js')).journalCommand(args),
   queue: async (args) => (await import('./queue/queue-command.js')).queueCommand(args),
-  host: async (args) => (await import('./host/host-command.js')).hostCommand(args, 'rearguard host'),
   server: async (args) => (await import('./server/server-command.js')).serverCommand(args),
 };
 

@@ -1,12 +1,9 @@
 import type { OpenPoolOptions, Pool, PoolOptions, Scheduler, SolveOptions, WorkerPool } from 'rearguard';
 import { openPool, workerPool } from 'rearguard';
-import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
-import { type InlineNats, inlineNats } from 'rearguard/testing';
 import { afterEach, describe } from 'vitest';
 import { entries, note, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
 import { expectNothingLeftBehind } from '../footprint.js';
 import { expectConservation, expectEnd, fixture } from '../mission.js';
-import { natsServer } from '../nats/server.js';
 
 /** A task for `fixtures/contract.worker.mjs`. */
 export interface Job {
@@ -33,50 +30,18 @@ export type MissionOptions = Pick<PoolOptions<Job>, OfBoth> & SolveOptions<Job, 
 type CallsOptions = Pick<OpenPoolOptions<Job>, OfBoth | 'maxQueue' | 'perKey' | 'patience'>;
 type Event = 'setup' | 'teardown' | 'start' | 'end' | 'abort' | 'yield';
 
-/** All that differs between one machine and many. */
-interface Constructors {
-  mission(scheduler: Scheduler<Job>, options?: MissionOptions): WorkerPool<unknown>;
-  open(options?: CallsOptions): Pool<Job, unknown>;
-  /** Sends the workers home, if they outlive their pool. */
-  dismiss(): Promise<void>;
-  /** Starts the pool, and returns the error of whoever owns the workers. A run outlives a host that fails. */
-  failure(pool$: WorkerPool<unknown>): Promise<Error>;
-}
-
 /** `onTestFinished` would come after the check that nothing is left behind. */
 const cleanUps: (() => Promise<void>)[] = [];
 
-const oneMachine = ({ worker, ...crew }: CrewOptions): Constructors => ({
-  mission: (scheduler, options) => workerPool<Job, unknown>({ ...crew, ...options, worker, scheduler }),
-  open: (options) => openPool<Job, unknown>(worker, { ...crew, ...options }),
-  dismiss: async () => undefined,
-  failure: (pool$) => new Promise((error) => pool$.subscribe({ error })),
-});
-
-function manyMachines(crew: CrewOptions, connection: string | InlineNats): Constructors {
-  const where = { connection, name: `contract-${crypto.randomUUID().slice(0, 8)}` };
-  const host = serveWorkers<Job, unknown>({ ...where, ...crew });
-  return {
-    mission: (scheduler, options) => natsPool<Job, unknown>({ ...where, ...options, scheduler }),
-    open: (options) => openNatsPool<Job, unknown>({ ...where, ...options }),
-    dismiss: () => host.close().catch(() => undefined),
-    failure(pool$) {
-      pool$.subscribe({ error: () => undefined });
-      return host.closed.catch((error) => error);
-    },
-  };
-}
-
 /** Workers (one by default), the pools on them, and what they have done. After the test, the books must be closed. */
-function crewOf(construct: (crew: CrewOptions) => Constructors, options: Partial<CrewOptions> = {}) {
+function crewOf(options: Partial<CrewOptions> = {}) {
   const ledger = openLedger();
-  const made = construct({ worker: fixture('contract.worker.mjs'), size: 1, setupData: ledger, ...options });
-  cleanUps.push(made.dismiss);
+  const { worker, ...crew } = { worker: fixture('contract.worker.mjs'), size: 1, setupData: ledger, ...options };
   const all = (event: Event): number[] => numbersOf(ledger, event);
   return {
-    ...made,
-    mission: (scheduler: Scheduler<Job>, options?: MissionOptions) => audited(made.mission(scheduler, options)),
-    open: (options?: CallsOptions) => audited(made.open(options)),
+    mission: (scheduler: Scheduler<Job>, options?: MissionOptions) =>
+      audited(workerPool<Job, unknown>({ ...crew, ...options, worker, scheduler })),
+    open: (options?: CallsOptions) => audited(openPool<Job, unknown>(worker, { ...crew, ...options })),
     openGate: (gate: number): void => note(ledger, 'open', gate),
     /** The tasks that this has happened to, in order. */
     all,
@@ -100,19 +65,11 @@ function audited<P extends WorkerPool<unknown> | Pool<Job, unknown>>(pool: P): P
   return pool;
 }
 
-/** Runs the same tests on one machine and on many, without a server. With `REAL_NATS`, it runs them on a real server instead. */
-export function describeBoth(tests: (hire: (options?: Partial<CrewOptions>) => ReturnType<typeof crewOf>) => void) {
+/** Runs the tests, and checks after each one that its pools accounted for every task and leaked nothing. */
+export function describeContract(tests: (hire: typeof crewOf) => void) {
   expectNothingLeftBehind();
   afterEach(async () => {
     for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
   });
-  if (process.env.REAL_NATS) {
-    describe('on many machines with a server', () => {
-      const server = natsServer();
-      tests((options) => crewOf((crew) => manyMachines(crew, server().url), options));
-    });
-    return;
-  }
-  describe('on one machine', () => tests((options) => crewOf(oneMachine, options)));
-  describe('on many machines', () => tests((options) => crewOf((crew) => manyMachines(crew, inlineNats()), options)));
+  describe('on worker threads', () => tests(crewOf));
 }

@@ -57,7 +57,7 @@ export async function startAsInGuide(file: string, count = 1, more: Readonly<Rec
       servers,
       user,
       pass: new RegExp(`${user}_PASSWORD: "(.+)"`, 'i').exec(`${files['passwords.conf']}`)?.[1] ?? '',
-      ...(user !== 'controller' && { inboxPrefix: `_INBOX_${user}` }),
+      ...(user !== 'admin' && { inboxPrefix: `_INBOX_${user}` }),
     }),
     async close() {
       for (const { child } of nodes) child.kill('SIGKILL');

@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream';
-import { natsPool } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { concat, defer, lastValueFrom, type Observable, of, range, Subject, startWith, tap } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
@@ -43,13 +42,6 @@ const ENTRIES: [string, (scheduler: Scheduler<number>, signal: AbortSignal) => P
   ['outcomes', (scheduler, signal) => onPool((pool) => lastValueFrom(pool.outcomes(scheduler, { signal })))],
   ['iterate', (scheduler, signal) => onPool((pool) => pool.iterate(scheduler, { signal }).next())],
   ['workerPool', (scheduler, signal) => lastValueFrom(workerPool({ scheduler, worker, size: 1, signal }))],
-  [
-    'natsPool',
-    (scheduler, signal) =>
-      lastValueFrom(
-        natsPool({ scheduler: () => scheduler as Iterable<number>, name: 'never', connection: '127.0.0.1:1', signal }),
-      ),
-  ],
 ];
 
 async function onPool<V>(work: (pool: ReturnType<typeof openPool<number, number>>) => Promise<V>): Promise<V> {

@@ -1,10 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { OptionError, type Outcome, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { type Outcome, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { natsPool } from 'rearguard/nats';
-import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { exposeBatchSolver, type TaskContext } from 'rearguard/worker';
 import { concat, from, lastValueFrom, map, NEVER, Observable, range, Subject, toArray } from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
@@ -365,15 +364,12 @@ describe('a journal', () => {
   const id = String;
   const journalIn = (path: string, repeatedIds?: 'skip') => fileJournal(join(path, 'journal'), { repeatedIds });
 
-  it.each(['payload', 'onOutcome'])('needs an id beside %s, and natsPool refuses it', (option) => {
+  it.each(['payload', 'onOutcome'])('needs an id beside %s', (option) => {
     const options = { scheduler: [1], [option]: String };
     const scheduler = (from: number) => [from];
     expect(() => workerPool({ ...options, scheduler, worker: echo, journal: fileJournal('unused') })).toThrow(
       new RegExp(`^a journal beside ${option} .* give the option id`),
     );
-    const start = () => natsPool({ ...options, name: 'unused', connection: inlineNats() });
-    expect(start).toThrow(OptionError);
-    expect(start).toThrow(new RegExp(`^${option} cannot be combined with .* never be acknowledged`));
   });
 
   it.each([false, true])('can pass over a repeated id (ordered: %s)', async (ordered) => {

@@ -1,12 +1,11 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { type OpenPoolOptions, openPool, type Pool, type SolveOptions } from 'rearguard';
-import { natsPool } from 'rearguard/nats';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import type { Solve } from 'rearguard/worker';
 import { RetryAfterError } from 'rearguard/worker';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { pass, settled } from '../../support/fake-time.js';
 import { all, expectConservation, latest } from '../../support/mission.js';
-import { fleet, pass, settled } from '../nats/fleet.js';
 
 /** A service that refuses the tasks with a `!` until the time 1,000. `begun` has each task with the second of its start. */
 function service() {
@@ -180,53 +179,6 @@ describe('RetryAfterError', () => {
       expect(latest(pool.status$)).toMatchObject({ cancelled: 3, failed: 0, lostWorkers: 0 });
       expect(vi.getTimerCount()).toBe(0);
     });
-  });
-});
-
-describe('on hosts', () => {
-  test('RetryAfterError rests the tasks that wait on the host', async () => {
-    const { begun, solve } = service();
-    const { host, open } = fleet();
-    host('one', 1, [], inlineWorker(solve));
-    const tasks = ['a', 'b!', 'c', 'd', 'e'];
-    expect(await settled(open({ batch: 3 }).map(tasks as never[]))).toEqual([tasks]);
-    expect(begun).toEqual(['a@0', 'b!@0', 'b!@1', 'c@1', 'd@1', 'e@1']);
-  });
-
-  test.each([1, 3])(
-    'the next controller takes a stored RetryAfterError for no failure, with maxAttempts %d',
-    async (maxAttempts) => {
-      const times: number[] = [];
-      const solve: Solve<string, number> = async (_, { attempt }) => {
-        if (times.push(Date.now()) > 1) return attempt;
-        await new Promise((resolve) => setTimeout(resolve, 2_000));
-        throw new RetryAfterError(30_000);
-      };
-      const { host, where, nats } = fleet();
-      host('one', 1, [], inlineWorker(solve));
-      const run = () => all(natsPool({ ...where, scheduler: () => ['a'], maxAttempts }));
-      const first = run().catch(() => 'killed');
-      await pass(1_000);
-      nats.controller().kill();
-      expect(await settled(first, run())).toEqual(['killed', [1]]);
-      expect(times[1]).toBeGreaterThan(32_000);
-    },
-  );
-
-  test('a stored run waits, retries its window, and then halves it', async () => {
-    const begun: string[] = [];
-    const errors = [new RetryAfterError(100), new Error('busy')];
-    const solve = (tasks: string[]) => {
-      begun.push(tasks.join(''));
-      return errors.length > 0 || tasks.includes('d') ? Promise.reject(errors.shift()) : tasks;
-    };
-    const { host, where } = fleet();
-    host('one', 1, [], inlineBatchWorker(solve));
-    const deadLetters = vi.fn();
-    const run$ = natsPool({ ...where, scheduler: () => [...'abcd'], window: { size: 4 }, retry: 1, deadLetters });
-    expect(await settled(all(run$))).toEqual([[...'abc']]);
-    expect(begun).toEqual(['abcd', 'abcd', 'abcd', 'ab', 'cd', 'c', 'd', 'd']);
-    expect(deadLetters.mock.calls).toMatchObject([[{ task: 'd', attempts: 2 }]]);
   });
 });
 

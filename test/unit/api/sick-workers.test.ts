@@ -4,7 +4,7 @@ import type { TaskContext } from 'rearguard/worker';
 import { RetryAfterError } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { pass, settled } from '../nats/fleet.js';
+import { pass, settled } from '../../support/fake-time.js';
 
 type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
 

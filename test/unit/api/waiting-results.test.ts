@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { mapAsync, type OpenPoolOptions, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { natsPool, openNatsPool, serveWorkers } from 'rearguard/nats';
-import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { filter, lastValueFrom, map, Subject, tap, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
@@ -165,21 +164,6 @@ describe('a task that waits for its consumer', () => {
     expect(await Promise.all(answers)).toEqual([2, 4]);
     await settle(pool.terminate());
   });
-
-  it('is named if it holds the hosts of a pool over many machines', async () => {
-    const { warnings, pool: local } = rowsPool();
-    const connection = inlineNats();
-    const worker = inlineWorker((task: Task) =>
-      typeof task === 'number' ? task : counted(task.rows)[Symbol.iterator](),
-    );
-    const host = serveWorkers({ connection, name: 'rows', worker, size: 1 });
-    const pool = openNatsPool<Task, number>({ connection, name: 'rows' });
-    await settle(pool.iterate([{ rows: 1000 }], { resultCapacity: 8 }).next());
-    pool.run(1).catch(() => undefined);
-    await settle();
-    expect(String(warnings.mock.calls[0]?.[0])).toContain('{ rows: 1000 }');
-    await settle(Promise.all([pool.terminate(), host.close(), local.close()]));
-  });
 });
 
 it('a cycle through a stream does not deadlock', async () => {
@@ -196,32 +180,6 @@ it('a cycle through a stream does not deadlock', async () => {
   found$.next(0);
   await waitUntil(() => vi.advanceTimersByTime(1000) && count === 2 ** 13 - 1);
   run.unsubscribe();
-});
-
-it('natsPool is paused by a later stage', async () => {
-  const connection = inlineNats();
-  const host = serveWorkers({
-    connection,
-    name: 'same',
-    worker: inlineWorker((n: number) => wait(1).then(() => n)),
-    size: 2,
-  });
-  const source = counted(300);
-  const end = stuck<number>();
-  const pool$ = natsPool<number, number>({
-    connection,
-    name: 'same',
-    scheduler: source,
-    queueCapacity: 8,
-    resultCapacity: 8,
-  });
-  const run = collect(pool$.pipe(mapAsync(end.pass)));
-  await settle();
-  expect(source.pulled).toBeLessThan(60);
-  end.release();
-  await settle();
-  expect([new Set(run.values).size, run.ending]).toEqual([300, 'complete']);
-  await settle(host.close());
 });
 
 it('a journal keeps the results that wait in a pause or in the next stage for the next run', async () => {

@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { mapAsync, OptionError, openPool, workerPool } from 'rearguard';
 import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
-import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { bufferCount, filter, type Observable, take } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { queueCommand } from '../../../src/addons/command/queue/queue-command.js';
@@ -17,7 +17,7 @@ vi.mock('#nats-jetstream', () => ({
   jetstreamManager: async ({ jsm }: { jsm: unknown }) => jsm,
 }));
 
-vi.mock('../../../src/addons/nats/broker/dial.js', async (original) => ({
+vi.mock('../../../src/addons/nats/dial.js', async (original) => ({
   ...(await original()),
   dial: async () => server.connection,
 }));
@@ -334,13 +334,7 @@ it('ends calls and consumers when it is closed, and a call when its signal is ab
 });
 
 it('refuses wrong options and tasks', async () => {
-  const wrong = [
-    { name: 'a.b' },
-    { maxDeliveries: 1 },
-    { subject: 'a.*' },
-    { codec: {} },
-    { connection: inlineNats() },
-  ];
+  const wrong = [{ name: 'a.b' }, { maxDeliveries: 1 }, { subject: 'a.*' }, { codec: {} }, { connection: '' }];
   for (const option of wrong)
     expect(() => openNatsQueue({ connection: 'nats://a', name: 'q', ...option } as never)).toThrow(OptionError);
   const { queue } = await queueOf([]);

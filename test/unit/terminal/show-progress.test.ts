@@ -4,7 +4,6 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
 import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/terminal.js';
-import { WITH_HOSTS } from '../../support/host-status.js';
 
 const RUNNING: PoolStatus = {
   ...INITIAL_STATUS,
@@ -68,14 +67,6 @@ describe('the board', () => {
     progress.end();
     progress.log('late');
     expect(to.text()).toMatch(/late\n$/);
-  });
-
-  it('shows hosts as it shows workers, and says if the storage is full', () => {
-    const to = terminal(120);
-    const { progress } = shown(to, {}, { ...WITH_HOSTS, storageFull: true });
-    vi.advanceTimersByTime(80);
-    expect(to.text()).toMatch(/storage full.*\n▅▅✖ {2}2 hosts: 2 busy, 1 lost {2}4 workers {2}2 in flight/);
-    progress.end();
   });
 
   it('tells how far, who works and what went wrong, with a line of the user', () => {

@@ -1,6 +1,5 @@
 import { workerPool } from 'rearguard';
-import { natsPool, serveWorkers } from 'rearguard/nats';
-import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { asapScheduler, map, observeOn, takeUntil, timer } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { expect, it } from 'vitest';
@@ -24,20 +23,4 @@ it('the status can be left in the frame of its next sample', () => {
     pool$.status$.pipe(takeUntil(messageAt(100))).subscribe();
     expectObservable(pool$).toBe('150ms (a|)');
   });
-});
-
-it('a host can be killed in the frame in which its outage ends', () => {
-  const results: unknown[] = [];
-  new TestScheduler(() => undefined).run(() => {
-    const nats = inlineNats();
-    const where = { connection: nats, name: 'pool', run: 'main' };
-    const worker = inlineWorker((n: number) => timer(2_001).pipe(map(() => n)));
-    for (const host of ['ada', 'bob']) serveWorkers({ ...where, host, worker, size: 1 });
-    timer(7).subscribe(() => nats.host('bob').cutOff(1_000));
-    messageAt(1_007).subscribe(() => nats.host('bob').kill());
-    natsPool({ ...where, scheduler: [1, 2], ordered: true })
-      .pipe(takeUntil(timer(3_600_001)))
-      .subscribe((n) => results.push(n));
-  });
-  expect(results).toEqual([1, 2]);
 });

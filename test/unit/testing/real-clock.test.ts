@@ -1,20 +1,12 @@
 import { workerPool } from 'rearguard';
-import { natsPool, serveWorkers } from 'rearguard/nats';
-import { inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, count, type Observable, takeUntil, timer } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 const worker = inlineWorker((n: number) => n);
 
-const POOLS: Record<string, (scheduler: Iterable<number>) => Observable<unknown>> = {
-  workerPool: (scheduler) => workerPool({ worker, size: 1, scheduler, queueCapacity: 10_000 }),
-  natsPool(scheduler) {
-    const where = { connection: inlineNats(), name: 'pool', run: 'main' };
-    serveWorkers({ ...where, worker, size: 1 });
-    return natsPool({ ...where, scheduler, queueCapacity: 10_000 });
-  },
-};
+const pool = (scheduler: Iterable<number>) => workerPool({ worker, size: 1, scheduler, queueCapacity: 10_000 });
 
 /** Counts the results of the first virtual minute. */
 function countInVirtualTime(start: () => Observable<unknown>): number {
@@ -29,7 +21,7 @@ function countInVirtualTime(start: () => Observable<unknown>): number {
   return results;
 }
 
-describe.each(Object.entries(POOLS))('%s in virtual time', (_, pool) => {
+describe('workerPool in virtual time', () => {
   it('takes all tasks of an iterable although the machine stalls', () => {
     let realMs = 0;
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => (realMs += 1_000));

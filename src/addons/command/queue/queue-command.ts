@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import process from 'node:process';
-import type { NatsQueue } from '../../nats/queue/queue-types.js';
+import type { NatsQueue } from '../../nats/queue-types.js';
 import { asText, UsageError, wholeNumber } from '../command-line.js';
 import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';
-import { CONNECTION_FLAGS } from '../host/connection-flags.js';
 import { printFailure } from '../print-failure.js';
 import { checkInputs, STDIN } from '../run/input-files.js';
 import { jsonLine, rawText } from '../run/json-line.js';
 import { parseJson } from '../run/parse-json.js';
 import { TaskReader } from '../run/task-reader.js';
+import { CONNECTION_FLAGS } from './connection-flags.js';
 
 const FLAGS = {
   nats: flag(asText, 'URL', 'the server (default nats://127.0.0.1:4222)'),
@@ -78,8 +78,8 @@ export async function queueCommand(args: readonly string[]): Promise<void> {
     if (verb !== 'add' && files.length > 0) throw new UsageError(`${verb} takes only a NAME: got also ${files[0]}`);
     const { nats = 'nats://127.0.0.1:4222', lines = false, replicas } = given;
     // Only now is the client of NATS needed.
-    const { connectionOptions } = await import('../host/connection-options.js');
-    const { openNatsQueue } = await import('../../nats/queue/open-nats-queue.js');
+    const { connectionOptions } = await import('./connection-options.js');
+    const { openNatsQueue } = await import('../../nats/open-nats-queue.js');
     const utf8 = new TextDecoder('utf-8', { fatal: true });
     const codec = {
       encode: (task: unknown) => (lines ? (task as string) : jsonLine(task)),

@@ -16,8 +16,8 @@ const MOST_TEXT = 100;
 
 const short = (text: string): string => (text.length > MOST_TEXT ? `${text.slice(0, MOST_TEXT)}…` : text);
 
-const letter = (task: string, error: Error, attempts: number, host?: string): string =>
-  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}${host ? `,"host":${JSON.stringify(host)}` : ''}}`;
+const letter = (task: string, error: Error, attempts: number): string =>
+  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}}`;
 
 /** Tells of each task that has failed and of each broken line: on stderr, in the dead letter file, among the outcomes. */
 export class Failures {
@@ -56,12 +56,9 @@ export class Failures {
     task,
     error,
     attempts,
-    history,
-  }: Pick<DeadLetter<unknown>, 'task' | 'attempts'> & Partial<DeadLetter<unknown>> & { error: Error }):
-    | Promise<void>
-    | undefined {
+  }: Pick<DeadLetter<unknown>, 'task' | 'attempts'> & { error: Error }): Promise<void> | undefined {
     const text = taskLine(task);
-    return this.add(text, error, letter(text, error, attempts, history?.at(-1)?.host));
+    return this.add(text, error, letter(text, error, attempts));
   }
 
   /** The task was solved, but its result cannot be written. The promise resolves once that is told. */

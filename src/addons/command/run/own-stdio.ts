@@ -35,8 +35,8 @@ export function openStdin(): Readable {
  * @throws UsageError: threads are asked for in Bun.
  */
 export async function withOwnStdio(given: RunArguments, args: readonly string[]): Promise<RunArguments | undefined> {
-  const { worker, options } = given;
-  if (!(worker instanceof URL) || options.isolation === 'process' || process.versions.deno) return given;
+  const { options } = given;
+  if (options.isolation === 'process' || process.versions.deno) return given;
   // Bun cannot give its standard input to a process under another number.
   if (process.versions.bun) {
     if (options.isolation === undefined) return { ...given, options: { ...options, isolation: 'process' } };

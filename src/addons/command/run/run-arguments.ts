@@ -1,33 +1,21 @@
 import type { PoolOptions, SolveOptions } from '../../../base/contract/pool-options.js';
 import type { FileJournalOptions } from '../../journal/file-journal.js';
-import {
-  asText,
-  duration,
-  fileUrl,
-  type ListenAddress,
-  listenAddress,
-  oneOf,
-  rateOf,
-  UsageError,
-  wholeNumber,
-  windowOf,
-} from '../command-line.js';
+import { asText, duration, fileUrl, oneOf, rateOf, UsageError, wholeNumber, windowOf } from '../command-line.js';
 import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
-import { CONNECTION_FLAGS, type ConnectionFlags } from '../host/connection-flags.js';
-import { WORKER_FLAGS } from '../host/worker-flags.js';
+import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flags.js';
 
 const FLAGS = {
-  size: { ...WORKER_FLAGS.size, short: 'j' },
+  size: { ...flag(wholeNumber, 'N', 'number of workers (default: number of processors)'), short: 'j' },
   lines: toggle('tasks and text results are plain lines instead of JSON'),
   outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
   dead: flag(asText),
   solver: flag(asText, 'NAME', 'a named solver (--spread arguments; --window N[,TIME])'),
   window: flag(windowOf),
-  concurrency: { ...WORKER_FLAGS.concurrency, help: 'tasks for each worker (--recycle N, --isolation process)' },
-  isolation: { ...WORKER_FLAGS.isolation, help: undefined },
-  recycle: { ...WORKER_FLAGS.recycle, help: undefined },
-  spread: { ...WORKER_FLAGS.spread, help: undefined },
+  concurrency: flag(wholeNumber, 'N', 'tasks for each worker (--recycle N, --isolation process)'),
+  isolation: flag(oneOf('thread', 'process')),
+  recycle: flag((text, name) => ({ afterTasks: wholeNumber(text, name) })),
+  spread: toggle(),
   retry: flag(
     (text, name) => ({ attempts: wholeNumber(text, name) }),
     'N',
@@ -44,48 +32,32 @@ const FLAGS = {
   output: flag(asText),
   id: flag(asText, 'FIELD', 'names a task in the journal (--repeated-ids error or skip)'),
   'repeated-ids': flag(oneOf('error', 'skip')),
-  progress: flag(
-    oneOf('auto', 'always', 'never'),
-    'WHEN',
-    'auto, always, never (--board :PORT: as a page with /metrics)',
-  ),
+  progress: flag(oneOf('auto', 'always', 'never'), 'WHEN', 'auto, always, never'),
   report: flag(asText, 'FILE', 'write a page about the run (--trace FILE: for Perfetto)'),
   trace: flag(asText),
-  board: flag(listenAddress),
   nats: flag(asText),
-  name: flag(asText),
-  on: flag(asText),
   queue: flag(asText),
   'until-empty': toggle(),
-  'worker-version': flag(asText),
   help: toggle(),
 };
 
 export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
-rearguard run --nats URL --name NAME [--on LABEL] [--worker-version V]  on hosts
 rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
 ${helpOf(FLAGS)}
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
 
-/** The hosts of a pool, and how to reach them. */
-export interface Hosts {
+/** A queue on a NATS server, and how to reach it. */
+export interface QueueAddress {
   readonly servers: string;
   readonly name: string;
-  /** The label that a host must have. */
-  readonly on: string | undefined;
-  readonly version: string | undefined;
   readonly login: ConnectionFlags;
-}
-
-/** A queue on a NATS server, and how to reach it. */
-export interface QueueAddress extends Pick<Hosts, 'servers' | 'name' | 'login'> {
   readonly untilEmpty: boolean;
 }
 
 /** What `rearguard run` has to do. */
 export interface RunArguments {
-  /** Who solves the tasks: a worker file on this machine, or hosts. */
-  readonly worker: URL | Hosts;
+  /** The worker file. */
+  readonly worker: URL;
   /** Where the tasks come from, if not from files. */
   readonly queue?: QueueAddress | undefined;
   /** Files with tasks; `-` is standard input. */
@@ -104,7 +76,6 @@ export interface RunArguments {
   readonly progress: 'auto' | 'always' | 'never';
   readonly report: string | undefined;
   readonly trace: string | undefined;
-  readonly board: ListenAddress | undefined;
   readonly options: PoolOptions & Pick<SolveOptions<unknown, unknown>, 'solver' | 'ordered' | 'retry' | 'timeout'>;
 }
 
@@ -117,8 +88,8 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
   const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
   if (given.help) return undefined;
   const queue = takeQueue(given);
-  const worker = given.nats === undefined ? workerOf(given, others[0]) : hostsOf(given, given.nats, others[0]);
-  const files = others.slice(worker instanceof URL ? 1 : 0);
+  const worker = workerOf(given, others[0]);
+  const files = others.slice(1);
   if (queue && files.length > 0) throw new UsageError(`--queue takes no FILE: fill it with rearguard queue add`);
   if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
     throw new UsageError('--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines');
@@ -138,7 +109,6 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
     progress: given.progress ?? 'auto',
     report: given.report,
     trace: given.trace,
-    board: given.board,
     options: poolOptions(given),
   };
 }
@@ -149,8 +119,6 @@ function takeQueue(given: Given<typeof FLAGS> & ConnectionFlags): QueueAddress |
   if (name === undefined && untilEmpty) throw new UsageError('--until-empty needs --queue NAME');
   if (name === undefined) return undefined;
   if (servers === undefined) throw new UsageError('--queue needs --nats URL');
-  const misplaced = ['name', 'on', 'worker-version'].find((option) => option in given);
-  if (misplaced) throw new UsageError(`--${misplaced} is for hosts: with --queue, this process solves the tasks`);
   const needless = ['journal', 'dead'].find((option) => option in given);
   if (needless) throw new UsageError(`--${needless} is for files: a queue keeps its tasks and dead letters itself`);
   const login = Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((key) => [key, Reflect.get(given, key)]));
@@ -159,24 +127,10 @@ function takeQueue(given: Given<typeof FLAGS> & ConnectionFlags): QueueAddress |
 }
 
 function workerOf(given: Given<typeof FLAGS>, file: string | undefined): URL {
-  const useless = ['name', 'on', 'worker-version', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
-  if (useless) throw new UsageError(`--${useless} needs --nats URL`);
+  const useless = ['nats', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
+  if (useless) throw new UsageError(`--${useless} needs --queue NAME`);
   if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
   return fileUrl(file);
-}
-
-function hostsOf(given: Given<typeof FLAGS> & ConnectionFlags, servers: string, first = ''): Hosts {
-  const { name } = given;
-  if (/\.[cm]?[jt]s$/.test(first)) {
-    const named = `--name ${name ?? 'NAME'}`;
-    throw new UsageError(
-      `with --nats, the hosts have the worker file: start rearguard host ${named} --worker ${first}, and give only ${named} here`,
-    );
-  }
-  const misplaced = Object.keys(WORKER_FLAGS).find((option) => option in given);
-  if (misplaced) throw new UsageError(`with --nats, each host sets --${misplaced}: give it to rearguard host`);
-  if (name === undefined) throw new UsageError('--nats needs --name NAME: the name that rearguard host was given');
-  return { servers, name, on: given.on, version: given['worker-version'], login: given };
 }
 
 function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {

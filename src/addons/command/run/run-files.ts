@@ -27,7 +27,7 @@ export function checkDistinct({ files, worker, journal, output, dead, report, tr
     (file): Use =>
       file === STDIN ? { name: 'standard input', file: stdinFd(), kind: 'tasks' } : { name: file, file, kind: 'tasks' },
   );
-  if (worker instanceof URL && worker.protocol === 'file:') {
+  if (worker.protocol === 'file:') {
     uses.push({ name: fileURLToPath(worker), file: fileURLToPath(worker), kind: 'worker' });
   }
   const firstWritten = uses.length;

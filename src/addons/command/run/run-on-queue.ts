@@ -1,8 +1,8 @@
 import process from 'node:process';
 import type { WorkerPoolOptions } from '../../../base/contract/pool-options.js';
-import { openNatsQueue } from '../../nats/queue/open-nats-queue.js';
-import type { QueueMessage } from '../../nats/queue/queue-types.js';
-import { connectionOptions } from '../host/connection-options.js';
+import { openNatsQueue } from '../../nats/open-nats-queue.js';
+import type { QueueMessage } from '../../nats/queue-types.js';
+import { connectionOptions } from '../queue/connection-options.js';
 import type { Failures } from './failures.js';
 import { checkLine, jsonLine, noJsonError, rawText } from './json-line.js';
 import type { QueueAddress, RunArguments } from './run-arguments.js';

@@ -31,7 +31,7 @@ const MOST_PROCESSING = 1_024;
 /** Solves the tasks. Sets the exit code, except where it throws. */
 export async function runTasks(given: RunArguments): Promise<void> {
   const { files, outcomes, worker, options } = given;
-  if (worker instanceof URL) checkWorkerFile(worker);
+  checkWorkerFile(worker);
   checkInputs(files);
   checkDistinct(given);
   const journaled = journalOptions(given);
@@ -44,15 +44,15 @@ export async function runTasks(given: RunArguments): Promise<void> {
   process.stderr.on('error', () => undefined);
   const earlier = await tellEarlier(given, screen);
 
-  const textOf = (task: unknown, result: unknown, host: string | undefined): string | Uint8Array => {
-    if (outcomes) return jsonLine({ task, result, ...(host && { host }) });
+  const textOf = (task: unknown, result: unknown): string | Uint8Array => {
+    if (outcomes) return jsonLine({ task, result });
     return given.lines ? plainLine(result) : jsonLine(result);
   };
   const room = (): Promise<void> | undefined => screen.results.room() ?? screen.messages.room();
   // A journal and a queue take a task as done when its result is, so they wait until it is printed.
   const awaitsPrint = (given.journal ?? given.queue) !== undefined;
   const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
-  const all: Parameters<typeof poolOf>[1] = {
+  const all: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'> = {
     ...options,
     ...fieldOptions(given),
     ...journaled,
@@ -60,7 +60,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
       new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
     // With --output, what earlier runs have done is delivered again.
     total:
-      (screen.showsProgress || given.board) && !queue
+      screen.showsProgress && !queue
         ? leftOf(countLines(files), given.output === undefined ? earlier : undefined)
         : undefined,
     // What workers print must not come between the results.
@@ -71,10 +71,10 @@ export async function runTasks(given: RunArguments): Promise<void> {
     },
     // As for a result, only a journal waits until a failure is printed.
     deadLetters: (letter) => (given.journal ? failures.task(letter) : void failures.task(letter)),
-    processResult(result, task, host) {
+    processResult(result, task) {
       let text: string | Uint8Array;
       try {
-        text = textOf(task, result, host);
+        text = textOf(task, result);
       } catch (error) {
         return failures.unwritable(task, error as Error);
       }
@@ -85,10 +85,9 @@ export async function runTasks(given: RunArguments): Promise<void> {
     // Many results are written together.
     processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
   };
-  const pool$ = await poolOf(worker, queue?.consume(all) ?? all);
+  const pool$ = workerPool({ ...(queue?.consume(all) ?? all), worker });
   drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
-  pool$.logs$.subscribe(({ host, text }) => screen.messages.line(host === undefined ? text : `${host}: ${text}`));
-  await showBoard(pool$, given, screen);
+  pool$.logs$.subscribe(({ text }) => screen.messages.line(text));
   await writeAbout(pool$, given, earlier);
   screen.watch(pool$);
   const interrupted$ = pool$.status$.pipe(
@@ -113,23 +112,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
     failures.close();
     file?.close();
   }
-}
-
-async function poolOf(
-  worker: RunArguments['worker'],
-  options: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>,
-): Promise<WorkerPool<unknown>> {
-  if (worker instanceof URL) return workerPool({ ...options, worker });
-  // Only this needs the client of NATS.
-  return (await import('./run-on-hosts.js')).poolOnHosts(worker, options);
-}
-
-/** The board ends with the process. */
-async function showBoard(pool: WorkerPool<unknown>, { board, worker }: RunArguments, screen: RunScreen): Promise<void> {
-  if (!board) return;
-  const { serveBoard } = await import('../../monitor/board/serve-board.js');
-  const { url } = await serveBoard(pool, { ...board, name: 'name' in worker ? worker.name : undefined });
-  screen.messages.line(`rearguard run: board at ${url}`);
 }
 
 /** @throws UsageError: a file cannot be written */

@@ -5,7 +5,7 @@ import type { RunArguments } from './run-arguments.js';
 
 /** Names the job and its input, for a report. A report is passed around, so it has no address of a server and no login. */
 export function titleOf({ worker, files, queue, options: { solver } }: RunArguments): { job: string; input: string } {
-  const name = worker instanceof URL ? fileName(worker) : `${worker.name} on hosts`;
+  const name = fileName(worker);
   return {
     job: solver === undefined ? name : `${name}, solver ${solver}`,
     input: queue

@@ -5,7 +5,7 @@ import { delimiter, isAbsolute, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { RearguardError } from '../../../base/errors/error-classes.js';
-import { checkServerVersion, LEAST_VERSION } from '../../nats/broker/server-version.js';
+import { checkServerVersion, LEAST_VERSION } from '../../nats/server-version.js';
 import { howToGetServer } from './server-advice.js';
 
 const VERSION_MS = 10_000;

@@ -15,7 +15,7 @@ const LOOPBACK = /^(127(\.\d+){3}|localhost|::1)$/;
 
 const FLAGS = {
   listen: flag(listenAddress, '[ADDRESS]:PORT', 'port 0 is any free one (default 127.0.0.1:4222)'),
-  dir: flag(asText, 'FOLDER', 'keeps the runs there (default: a temporary folder)'),
+  dir: flag(asText, 'FOLDER', 'keeps the queues there (default: a temporary folder)'),
   help: toggle(),
 };
 
@@ -42,7 +42,7 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
     if (!given.dir) temporary = folder;
     await runServer(program, at, folder, (address) => {
       const kept = temporary ? 'until it stops; --dir FOLDER keeps them longer' : `in ${folder}`;
-      process.stdout.write(`nats-server ${program.version} is ready at nats://${address}\nIt keeps runs ${kept}\n`);
+      process.stdout.write(`nats-server ${program.version} is ready at nats://${address}\nIt keeps queues ${kept}\n`);
     });
   } catch (error) {
     process.exitCode = printFailure('rearguard server', error);

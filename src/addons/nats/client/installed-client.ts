@@ -5,7 +5,6 @@ import { requireClient } from './require-client.js';
 const transport = requireClient('@nats-io/transport-node') as typeof Transport;
 
 export const connect: typeof Transport.connect = transport.connect;
-export const createInbox: typeof Transport.createInbox = transport.createInbox;
 export const credsAuthenticator: typeof Transport.credsAuthenticator = transport.credsAuthenticator;
 export const nuid: typeof Transport.nuid = transport.nuid;
 export const headers: typeof Transport.headers = transport.headers;

@@ -1,0 +1,147 @@
+import type { Socket } from 'node:net';
+import { unescape as percentDecoded } from 'node:querystring';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
+import { connect } from '#nats-client';
+import { warn } from '#platform';
+import { describeThrown } from '../../base/errors/describe-thrown.js';
+import { asGiven } from '../../base/interop/pollution.js';
+import { ConnectionError } from './nats-errors.js';
+
+const CONNECT_TIMEOUT_MS = 30_000;
+const RETRY_MS = 100;
+/** So long may a server be silent without a warning. A restart takes less. */
+const SILENT_SECONDS = 3;
+
+const DEFAULTS: ConnectionOptions = {
+  reconnectTimeWait: RETRY_MS,
+  // Short, because a server that is being killed may accept a connection and never answer.
+  timeout: 2_000,
+  // Only pings find out that the machine of the server has vanished. The client turns to the next one after 4 to 6 s.
+  pingInterval: 2_000,
+};
+
+/** The failures that another try cannot mend, and what can. */
+const ADVICE: readonly (readonly [RegExp, string])[] = [
+  [
+    /does not support 'tls'|'tls' is not available/,
+    'the server offers no TLS; turn it on there, or connect without tls:// and the option tls',
+  ],
+  [
+    /doesn't exist|ENOENT|EACCES: permission denied, open|EISDIR/,
+    'a file for TLS cannot be read; check tls.caFile, tls.certFile and tls.keyFile',
+  ],
+  [
+    /certificate|self[- ]signed|ERR_(O?SSL|TLS)_/i,
+    'TLS has failed; check tls.caFile, tls.certFile, tls.keyFile and the name of the server',
+  ],
+  [/Authorization|Authentication/i, 'the server refuses the credentials'],
+  [/InvalidArgument|Invalid URL/, 'the option connection is not valid'],
+];
+
+/**
+ * Opens a connection that reconnects for ever. It warns once of each time without a server.
+ *
+ * @throws ConnectionError: at once if another try cannot help, or else after 30 s.
+ */
+export async function dial(
+  given: string | ConnectionOptions,
+  name: string,
+  signal: AbortSignal,
+): Promise<NatsConnection> {
+  const own = typeof given === 'string' ? { servers: given.split(',').map((server) => server.trim()) } : given;
+  const options = asGiven<ConnectionOptions>(own);
+  const tls = [options.servers ?? []].flat().some((server) => /^tls:\/\//i.test(server)) && { tls: options.tls ?? {} };
+  const until = performance.now() + CONNECT_TIMEOUT_MS;
+  const waiting = `waiting for a NATS server at ${addressOf(options)}: check the address, or start one with "npx rearguard server"`;
+  const notice = setTimeout(() => signal.aborted || warn(waiting), SILENT_SECONDS * 1000);
+  try {
+    for (;;) {
+      try {
+        const nc = await connect({
+          name,
+          ...DEFAULTS,
+          ...loginIn(options),
+          ...own,
+          ...tls,
+          ...(options.servers && { servers: [options.servers].flat().map(withoutPassword) }),
+          maxReconnectAttempts: -1,
+          waitOnFirstConnect: false,
+        });
+        void nc.closed().then(warnOfOutages(nc));
+        void dropWhenStale(nc);
+        return nc;
+      } catch (cause) {
+        const advice = adviceFor(cause);
+        const isLate = performance.now() > until && !options.waitOnFirstConnect;
+        if (advice || isLate) throw unreachable(options, advice ?? `tried for ${CONNECT_TIMEOUT_MS / 1000} s`, cause);
+      }
+      await pause(RETRY_MS, undefined, { signal });
+    }
+  } finally {
+    clearTimeout(notice);
+  }
+}
+
+/**
+ * The client 3.4 leaves a server that answers no pings only when its socket has taken all that was written. Behind a
+ * partition it never does, so the socket is destroyed here.
+ */
+async function dropWhenStale(nc: NatsConnection): Promise<void> {
+  const { protocol } = nc as { protocol?: { transport?: { socket?: Socket } } };
+  for await (const { type } of nc.status()) if (type === 'staleConnection') protocol?.transport?.socket?.destroy();
+}
+
+/** Turns to the next server of a cluster. The first reconnection of the client 3.4 would begin with the same one. */
+export function leaveServer(nc: NatsConnection): void {
+  type Servers = { servers?: unknown[]; getCurrentServer(): unknown; selectServer(): unknown };
+  const list = (nc as { protocol?: { servers?: Servers } }).protocol?.servers;
+  if (list?.servers && list.servers[0] === list.getCurrentServer()) list.selectServer();
+  nc.reconnect().catch(() => undefined);
+}
+
+/** Connections whose last ping has no answer. `warnOfOutages` speaks for them, so nobody else needs to. */
+export const silentConnections: WeakSet<object> = new WeakSet();
+
+/**
+ * Warns once of each time in which the server does not answer. Returns what stops it.
+ * It pings, because the connection to a server that is frozen, or whose machine is gone, looks open for a long time.
+ */
+export function warnOfOutages(nc: Pick<NatsConnection, 'flush' | 'getServer'>): () => void {
+  let server = nc.getServer();
+  let unanswered = 0;
+  const answered = (): void => {
+    server = nc.getServer();
+    unanswered = 0;
+    silentConnections.delete(nc);
+  };
+  const timer = setInterval(() => {
+    if (unanswered > 0) silentConnections.add(nc);
+    if (unanswered++ === SILENT_SECONDS)
+      warn(
+        `waiting for the NATS server at ${server}, which has not answered for ${SILENT_SECONDS} s: check that it runs and can be reached. Work goes on when it is back`,
+      );
+    nc.flush().then(answered, () => undefined);
+  }, 1000).unref();
+  return () => clearInterval(timer);
+}
+
+/** The client does not log in with `user:password@` of an address, and may misread the address for it. */
+function loginIn({ servers }: ConnectionOptions): ConnectionOptions {
+  const [, user, pass] = /^(?:\w+:\/\/)?([^:/]+):(?!\/\/)(.*)@/.exec([servers].flat()[0] ?? '') ?? [];
+  return user && pass ? { user: percentDecoded(user), pass: percentDecoded(pass) } : {};
+}
+
+function adviceFor(error: unknown): string | undefined {
+  const { name, code, message } = Object(error) as NodeJS.ErrnoException;
+  return ADVICE.find(([pattern]) => pattern.test(`${name} ${code} ${message}`))?.[1];
+}
+
+const unreachable = (options: ConnectionOptions, why: string, cause: unknown): ConnectionError =>
+  new ConnectionError(`no connection to NATS at ${addressOf(options)}: ${why} (${describeThrown(cause)})`, { cause });
+
+const addressOf = ({ servers, port = 4222 }: ConnectionOptions): string =>
+  [servers ?? `127.0.0.1:${port}`].flat().map(withoutPassword).join(', ');
+
+/** The address without `user:password@`. */
+const withoutPassword = (server: string): string => server.replace(/^(\w+:\/\/)?.*@/, '$1');

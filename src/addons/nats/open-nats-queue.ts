@@ -1,0 +1,129 @@
+import { nuid } from '#nats-client';
+import type { OpenSource } from '../../base/contract/source.js';
+import { describeValue } from '../../base/errors/describe-value.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import { keptBytes } from '../../base/serialization/serializer.js';
+import { type KeptStream, SOURCE } from '../../pool/extension.js';
+import { withPipes } from '../journal/delivery/result-duplex.js';
+import { ConnectionError } from './nats-errors.js';
+import { QueueLink, unlessAborted } from './queue-link.js';
+import { checkAdd, checkConsume, checkQueue, checkTasks } from './queue-options.js';
+import { ticketedRun } from './queue-results.js';
+import { Delivery, QueueSource } from './queue-source.js';
+import { QueueStore } from './queue-store.js';
+import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './queue-types.js';
+
+const MOST_UNDER_WAY = 256;
+const MOST_BYTES_UNDER_WAY = 2 ** 19;
+
+/**
+ * Opens a durable queue on a NATS server. Any process may add tasks, and any number of pools consume them. The server holds the tasks and delivers them again.
+ *
+ * ```marbles
+ * deadLetters: the run goes on
+ *
+ * scheduler    a-b-(c|)
+ * worker 1     a=b=====(!c)==----
+ * deadLetters  --------b---------
+ * pool$        --A-----------(C|)
+ * ```
+ *
+ * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged when you are done with its result: when `processResult` and each `mapAsync` are through, a `for await` asks for the next, or a stream that `iterate` is piped to has written it. A plain subscriber takes it at once, and so does a `journal`. A task that fails for good, cannot be decoded or kills each consumer becomes a dead letter.
+ * The queue is a JetStream work queue with a pull consumer. Both are created if they are missing.
+ *
+ * **Backpressure** A consumer fetches a task for each free slot. Of short tasks it fetches ahead about as many as it finishes in 0.2 s, up to `queueCapacity`. A task that waits for its `key` or a retry fills no slot, so more are fetched, up to the same limit. It keeps them for as long as they wait or run.
+ *
+ * **Cancellation** Tasks that a pool cancels, and those whose result is dropped, as by a `break`, go back to the queue when the open fetch ends, usually within a second. A drain fetches no more.
+ *
+ * **Guarantees** Each task that was stored is acknowledged after its result was taken, or becomes a dead letter. After a crash or an outage it may run again. There is no order among consumers.
+ * While the server is away, everything waits, with a process warning. A consumer errors with a `ConnectionError` if it reaches no server in its first 30 s, or is refused, and with a `ServerVersionError` if the server is too old.
+ *
+ * @typeParam T - task: what JSON can hold, unless you give a `codec`. Any other value, such as a `Date` or a `Buffer`, is refused.
+ * @param options - the server and the name of the queue.
+ * @returns the queue. It connects when it is first used; close it at the end.
+ * @throws OptionError: an option is missing, unknown or wrong.
+ * @example
+ * {@includeCode ../../../docs/snippets/nats-queue/consume.ts}
+ */
+export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQueue<T> {
+  const link = new QueueLink(checkQueue(options));
+  const store = new QueueStore(link);
+  const codec = link.options.codec as QueueCodec<T>;
+  const encode = (task: T): Uint8Array | string => {
+    const body = keptBytes(codec.encode(task));
+    if (typeof body === 'string' || body instanceof Uint8Array) return body;
+    throw new TypeError(`a task must be encoded as text or bytes: ${describeValue(task)} gave ${describeValue(body)}`);
+  };
+  const sources = new Set<QueueSource>();
+  const close = async (): Promise<void> => {
+    const reason = new ConnectionError(`the queue ${link.options.name} is closed`);
+    // Consumers still need the connection to give back what they hold.
+    await Promise.all([...sources].map((source) => source.cancel(reason)));
+    await link.close(reason);
+  };
+  return {
+    async add(task, given = {}) {
+      const { id = nuid.next(), signal } = checkAdd(given);
+      const stored = store.add(encode(task), id, signal);
+      return signal ? unlessAborted(stored, signal) : stored;
+    },
+    async addAll(tasks) {
+      checkTasks(tasks);
+      const failed = new AbortController();
+      const underWay: { stored: Promise<void>; size: number }[] = [];
+      let [count, bytes] = [0, 0];
+      const read = async (): Promise<void> => {
+        for await (const task of tasks) {
+          const body = encode(task);
+          const stored = store.add(body, nuid.next());
+          stored.catch((error) => failed.abort(error));
+          underWay.push({ stored, size: body.length });
+          count++;
+          bytes += body.length;
+          while (underWay.length === MOST_UNDER_WAY || bytes > MOST_BYTES_UNDER_WAY) {
+            const oldest = underWay.shift() as (typeof underWay)[number];
+            bytes -= oldest.size;
+            await oldest.stored;
+          }
+          if (failed.signal.aborted) return;
+        }
+      };
+      // The next task may be hours away, and an error must not wait for it.
+      await unlessAborted(read(), failed.signal).finally(() =>
+        Promise.allSettled(underWay.map(({ stored }) => stored)),
+      );
+      failed.signal.throwIfAborted();
+      return count;
+    },
+    consume(given = {}) {
+      const checked = checkConsume(given);
+      const open: OpenSource<unknown> = (sink, patience) =>
+        new QueueSource({ link, store, sources }, checked, sink, patience);
+      const follow = (stream: KeptStream) => () => ticketedRun(stream, Delivery.ticket);
+      return {
+        scheduler: Object.assign(() => refuseScheduler(), { [SOURCE]: Object.assign(open, { follow, withPipes }) }),
+        payload: (message: QueueMessage<T>) => message.data,
+        onOutcome: Delivery.settle,
+      };
+    },
+    counts: () => store.counts(),
+    async *deadLetters() {
+      for await (const letter of store.dead()) yield { data: decoded(codec, letter.bytes), ...letter };
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function refuseScheduler(): never {
+  const advice = 'give it to workerPool or solve, together with payload and onOutcome';
+  throw new OptionError('scheduler', undefined, `the scheduler of a queue cannot be read alone: ${advice}`);
+}
+
+function decoded<T>(codec: QueueCodec<T>, bytes: Uint8Array): T | undefined {
+  try {
+    return codec.decode(bytes);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,110 @@
+import type { ConnectionOptions, MsgHdrs, NatsConnection } from '@nats-io/transport-node';
+import type { Outcome } from '../../base/contract/outcome.js';
+import type { Scheduler } from '../../base/contract/scheduler.js';
+
+/** How a task becomes the body of a message, and back. Both functions are synchronous. A `Packr` of msgpackr fits. */
+export interface QueueCodec<T> {
+  /** Returns the body. A string is sent as UTF-8. If it throws, `add` rejects. */
+  encode(task: T): Uint8Array | string;
+  /** Returns the task. `body` is a copy with a buffer of its own. If it throws, the message becomes a dead letter. */
+  decode(body: Uint8Array): T;
+}
+
+/** Options of `openNatsQueue`. An option given as `undefined` means its default. */
+export interface NatsQueueOptions<T = unknown> {
+  /** The NATS server: an address, options for `connect`, or an open connection, which stays open. */
+  readonly connection: string | ConnectionOptions | NatsConnection;
+  /** Name of the queue: up to 64 letters, digits and `-`. */
+  readonly name: string;
+  /** Number of servers in the cluster that keep a copy: 1, 3 or 5. It applies when the streams are created. Default 1. */
+  readonly replicas?: number | undefined;
+  /** Milliseconds after which the tasks of a silent process go to others, from 500. It does not limit how long a task runs, and applies when the consumer is created. Default 10,000. */
+  readonly ackWait?: number | undefined;
+  /** The delivery from which on a task runs alone in its stream, a whole number from 2. If that process dies too, or a function such as `processResult` throws, the task becomes a dead letter. A drain or a cancellation never makes one. Default 5. */
+  readonly maxDeliveries?: number | undefined;
+  /** How tasks are written. Default: JSON in UTF-8, and a `TypeError` for a value that JSON would change. */
+  readonly codec?: QueueCodec<T> | undefined;
+  /** The stream of the tasks. If it exists, it is used as it is. Default `RG_<name>_TASKS`. */
+  readonly stream?: string | undefined;
+  /** The subject to which tasks are published: one that the stream stores. A consumer that is created here takes no others. Default `rg.<name>.tasks`. */
+  readonly subject?: string | undefined;
+  /** The durable consumer. If it exists, it is used as it is: it must be a pull consumer with explicit acknowledgements and no `max_deliver`, and must not filter `subject` out. Default `workers`. */
+  readonly consumer?: string | undefined;
+}
+
+/** A task of a queue, as the options of a pool get it. The worker gets only `data`. */
+export interface QueueMessage<T> {
+  /** The task. */
+  readonly data: T;
+  /** The subject to which it was published. */
+  readonly subject: string;
+  /** Its number in the stream, from 1. It is the same for each delivery. */
+  readonly sequence: number;
+  /** How often the server has handed it out, from 1. */
+  readonly deliveries: number;
+  /** The headers that its publisher gave it. */
+  readonly headers: MsgHdrs | undefined;
+}
+
+/** Options of `NatsQueue.consume`. */
+export interface ConsumeOptions {
+  /** Whether the scheduler ends once no task waits and no consumer holds one. While results of its own are not taken, it waits for other consumers at most `ackWait`. Default false: it waits for more. */
+  readonly untilEmpty?: boolean | undefined;
+  /** Is told of each message that becomes a dead letter without reaching the pool: it cannot be decoded, or has killed its consumers. Default: a process warning. */
+  onRejected?(letter: Pick<QueueDeadLetter<unknown>, 'bytes' | 'error' | 'deliveries'>): void;
+}
+
+/** The options that make a pool a consumer of a queue. Give it all three. */
+export interface QueueConsumer<T> {
+  /** Fetches the messages. */
+  readonly scheduler: Scheduler<QueueMessage<T>>;
+  /** Returns the task of a message. */
+  readonly payload: (message: QueueMessage<T>) => T;
+  /** Acknowledges a message once its result is taken, gives it back, or makes it a dead letter. If you have an `onOutcome` of your own, end it with `return consumer.onOutcome(outcome)`. */
+  readonly onOutcome: (outcome: Outcome<QueueMessage<T>, unknown>) => Promise<void> | undefined;
+}
+
+/** A message that has failed for good. It stays on the server until it is retried or removed. */
+export interface QueueDeadLetter<T> {
+  /** The task; `undefined` if it cannot be decoded. */
+  readonly data: T | undefined;
+  /** The body of the message. */
+  readonly bytes: Uint8Array;
+  /** What the solver, the codec or a function such as `processResult` threw, or a `TaskTimeoutError`, `WorkerLostError` or `ConsumerLostError`. The message is cut at 1,000 characters. */
+  readonly error: { readonly name: string; readonly message: string };
+  /** How often the server had handed it out. 0 if the body left no room to record this and the error. */
+  readonly deliveries: number;
+  /** Adds the task to the queue again, with the subject that it had, then removes the letter. */
+  retry(): Promise<void>;
+  /** Deletes the letter. */
+  remove(): Promise<void>;
+}
+
+/** The numbers of messages in a queue, for all its consumers together. */
+export interface QueueCounts {
+  /** Not handed out yet. */
+  readonly waiting: number;
+  /** Handed out and not acknowledged, also if they were given back. */
+  readonly held: number;
+  /** Dead letters. */
+  readonly dead: number;
+}
+
+/** A durable queue on a NATS server. While the server is away or full, each method waits, and warns after 3 s. */
+export interface NatsQueue<T> extends AsyncDisposable {
+  /** Adds a task, and resolves once it is stored. It rejects with a `RangeError` if the body is larger than the server's `max_payload` less 4 KiB. Of tasks with the same `id`, the server stores one in two minutes. If `signal` is aborted, it rejects with the reason, and the task may be stored or not. */
+  add(
+    task: T,
+    options?: { readonly id?: string | undefined; readonly signal?: AbortSignal | undefined },
+  ): Promise<void>;
+  /** Adds tasks, up to 256 at a time. Resolves with their number once all are stored. After an error it rejects, and asks for no more. A task that it had asked for is still sent. */
+  addAll(tasks: Iterable<T> | AsyncIterable<T>): Promise<number>;
+  /** Returns options for `workerPool` or `solve`. Nothing is fetched before the pool starts. */
+  consume(options?: ConsumeOptions): QueueConsumer<T>;
+  /** Asks the server how many messages it has. */
+  counts(): Promise<QueueCounts>;
+  /** Reads the dead letters that exist when the loop begins, oldest first. */
+  deadLetters(): AsyncIterable<QueueDeadLetter<T>>;
+  /** Gives back what its consumers still hold, then closes the connection that was opened here. Calls and consumers that have not ended fail with a `ConnectionError`. */
+  close(): Promise<void>;
+}
