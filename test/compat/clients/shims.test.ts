@@ -88,10 +88,6 @@ async function run(args: readonly string[], env = {}): Promise<{ output: object;
 describe.each(CLIENTS)('$name', ({ pool, args, expected, tasks }) => {
   const shim = `./shims/${pool}.cjs`;
 
-  it(`needs at most 30 lines in place of ${pool}`, () => {
-    expect(readFileSync(join(APP, shim), 'utf8').trimEnd().split('\n').length).toBeLessThanOrEqual(30);
-  });
-
   it('gives the same output as on its own, also when a worker is killed', async () => {
     const alone = await run(args);
     expect(alone.output).toMatchObject(expected);

@@ -1,0 +1,89 @@
+// Import rules for src, checked by `npm run arch`. docs/architecture.md explains them.
+
+/** The folders that each core folder may import code or only types from, in addition to `base` and `platform`. */
+const CORE = {
+  platform: {},
+  worker: {},
+  pipeline: {},
+  quorum: {},
+  crew: { code: ['worker'] },
+  results: { types: ['pipeline'] },
+  scheduler: { code: ['crew', 'pipeline'], types: ['results'] },
+  dispatch: { types: ['crew', 'results'] },
+  pool: { code: ['scheduler', 'dispatch', 'crew', 'quorum', 'results', 'worker', 'pipeline'] },
+};
+const EXTENSION = '^src/pool/extension\\.ts$';
+
+const folders = (...names) => `^src/(${names.join('|')})/`;
+const outside = (...paths) => ({ path: '^src/', pathNot: paths });
+const forbid = (name, from, to) => ({ name, severity: 'error', from, to });
+const SRC = { path: '^src/' };
+
+/** @type {import('dependency-cruiser').IConfiguration} */
+module.exports = {
+  forbidden: [
+    forbid('no-cycles', SRC, { circular: true }),
+    forbid('no-unresolved-imports', SRC, { couldNotResolve: true }),
+    forbid('no-entry-point-imports', SRC, { path: '^src/[^/]+$' }),
+    forbid('no-development-files', SRC, {
+      path: '^(test|bench|examples|scripts|build|dist)/',
+      pathNot: '^dist/(threads-js|report)/',
+    }),
+    forbid('no-dev-dependencies', SRC, { path: 'node_modules/', dependencyTypesNot: ['npm', 'npm-peer'] }),
+
+    forbid('unlisted-folder', { path: '^src/.+/', pathNot: folders('base', 'addons', ...Object.keys(CORE)) }, {}),
+    forbid('base-imports', { path: folders('base') }, outside(folders('base'))),
+    ...Object.entries(CORE).flatMap(([name, { code = [], types = [] }]) => [
+      forbid(`${name}-imports`, { path: folders(name) }, outside(folders('base', 'platform', name, ...code, ...types))),
+      forbid(
+        `${name}-type-imports`,
+        { path: folders(name) },
+        { path: folders('base/contract', ...types), dependencyTypesNot: ['type-only'] },
+      ),
+    ]),
+    forbid('worker-code-only-inline', { path: folders('crew'), pathNot: '/inline/' }, { path: folders('worker') }),
+
+    forbid(
+      'addons-use-extension',
+      { path: folders('addons') },
+      outside(folders('base', 'platform', 'addons'), EXTENSION),
+    ),
+    forbid('extension-only-for-addons', outside(folders('addons')), { path: EXTENSION }),
+    forbid(
+      'independent-addons',
+      { path: '^src/addons/([^/]+)/', pathNot: folders('addons/command') },
+      { path: folders('addons'), pathNot: '^src/addons/$1/' },
+    ),
+    forbid('nats-is-optional', outside('^src/nats\\.ts$', folders('addons/(nats|command)')), {
+      path: [folders('addons/nats'), '@nats-io/'],
+    }),
+    forbid('threads-js-is-wrapped', outside('^src/threads\\.ts$', folders('platform/threads-js', 'addons/threads')), {
+      path: 'node_modules/threads/|^dist/threads-js/',
+    }),
+
+    // These keep Node and the worker runtime out of browser bundles.
+    forbid(
+      'no-node-builtins',
+      outside(folders('platform/node', 'addons/(journal|nats|monitor/report|plugin|command)')),
+      { dependencyTypes: ['core'] },
+    ),
+    forbid('use-platform-alias', outside(folders('platform')), {
+      path: '^src/platform/[^/]+/(node|browser)-(main|worker)\\.ts$',
+      dependencyTypesNot: ['aliased', 'type-only'],
+    }),
+    forbid('use-inline-alias', outside(folders('crew/link/inline'), EXTENSION), {
+      path: folders('crew/link/inline'),
+      dependencyTypesNot: ['aliased', 'type-only'],
+    }),
+  ],
+  options: {
+    tsPreCompilationDeps: 'specify',
+    tsConfig: { fileName: 'tsconfig.json' },
+    doNotFollow: { path: 'node_modules' },
+    enhancedResolveOptions: {
+      exportsFields: ['exports'],
+      conditionNames: ['import', 'require', 'node', 'default', 'types'],
+      mainFields: ['module', 'main', 'types'],
+    },
+  },
+};
