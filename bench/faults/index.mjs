@@ -2,6 +2,7 @@
 //   npm run bench -- faults [--json] [--runs 20] [--only rearguard,piscina]
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { note } from '../support/progress.mjs';
 import { FAULTS } from './deeds.mjs';
 import { LATENCIES, latency } from './latencies.mjs';
 import { measureCell } from './measure-cell.mjs';
@@ -53,11 +54,6 @@ export async function faults(args) {
   if (values.json) return console.log(JSON.stringify({ node: process.version, table, latencies }, null, 2));
   printTable(table);
   if (latencies.length > 0) printLatencies(latencies);
-}
-
-/** Shows on one line of the terminal what is being measured. */
-function note(text) {
-  if (process.stderr.isTTY) process.stderr.write(`\r\u001b[2K${text}`);
 }
 
 function refuse(why) {

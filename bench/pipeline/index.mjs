@@ -101,7 +101,7 @@ async function speed(rounds, before) {
   console.log(String(table));
   compare(two, one, 'two pools', 'one', 0.4);
   if (!before) return console.log('not compared with another build: name its folder with --before');
-  // As in the speed benchmark, 0.97 counts as equal.
+  // Allow 3 % for noise.
   compare(one, oneBefore, one.title, 'the build before', 0.97);
   compare(pushed, pushedBefore, pushed.title, 'the build before', 0.97);
 }

@@ -6,8 +6,8 @@ const totalMs = ({ user, system }) => (user + system) / 1000;
 
 /** The CPU time of this thread. Requires Linux, or Node 22.19 or later; otherwise NaN. */
 function threadCpuMs() {
-  if (process.threadCpuUsage) return totalMs(process.threadCpuUsage());
-  return existsSync(SCHEDSTAT) ? Number.parseInt(readFileSync(SCHEDSTAT, 'utf8'), 10) / 1e6 : Number.NaN;
+  if (existsSync(SCHEDSTAT)) return Number.parseInt(readFileSync(SCHEDSTAT, 'utf8'), 10) / 1e6;
+  return process.threadCpuUsage ? totalMs(process.threadCpuUsage()) : Number.NaN;
 }
 
 const readClocks = () => ({ ms: performance.now(), mainMs: threadCpuMs(), cpuMs: totalMs(process.cpuUsage()) });

@@ -4,18 +4,6 @@ import { read } from './pages.js';
 const page = read('docs/index.md');
 const reliability = read('docs/internals/reliability.md');
 
-interface Row {
-  readonly name: string;
-  readonly results: readonly { readonly rate: number }[];
-}
-
-interface Load {
-  readonly name: string;
-  readonly rows: readonly Row[];
-}
-
-const median = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] as number;
 const toNumber = (text: string): number => Number(text.replaceAll(/[,*]/g, ''));
 
 /** The number in the row of a table that begins with `name`. */
@@ -33,25 +21,15 @@ it('has the counts of the last chaos run', () => {
   );
 });
 
-it('has the largest heap of the last run with a slow consumer', () => {
-  const [, table] = /<!-- slow-consumer: begin[\s\S]*?((?:^\|.*\n)+)/m.exec(reliability) as unknown as [string, string];
-  const rows = table.split('\n').filter((line) => /^\| \d/.test(line));
-  const cells = rows.map((row) => row.split('|').slice(1, -1).map(toNumber));
-  const heaps = cells.flatMap(([, , byIterate, , , byProcessResult]) => [byIterate, byProcessResult] as number[]);
-  expect(cells.at(-1)?.[0]).toBe(10_000_000);
-  expect(page).toContain(`**${Math.ceil(Math.max(...heaps))} MiB** of heap at most, during ten million tasks`);
+it('has the peak memory of the last pipeline benchmark', () => {
+  const peak = /^\| 10 million lines \|[^|]+\| (\d+ MiB)/m.exec(read('docs/internals/performance.md'))?.[1];
+  expect(page).toContain(`**${peak}** of peak memory`);
 });
 
-it('has the speed of the last bench', () => {
-  const { loads } = JSON.parse(read('docs/charts/bench.json')) as { loads: Load[] };
-  const { rows } = loads.find(({ name }) => name === 'tiny') as Load;
-  const rate = ({ results }: Row): number => median(results.map((result) => result.rate));
-  const own = rate(rows.find(({ name }) => name === 'rearguard') as Row);
-  const pools = rows.filter(({ name }) => !/^(rearguard|hand|python)/.test(name));
-  const times = Math.floor(own / Math.max(...pools.map(rate)));
-  expect(page).toContain(
-    `**${(own / 1e6).toFixed(2)} million** tiny tasks a second on two processors, ${times} times as many as the next fastest pool.`,
-  );
+it('has the speed range of the last jobs benchmark', () => {
+  const rows = read('docs/start/comparison.md').matchAll(/^\|[^|\n]+\| ([\d.]+) ×/gm);
+  const speeds = [...rows].map(([, speed]) => Number(speed));
+  expect(page).toContain(`**${Math.min(...speeds).toFixed(2)}–${Math.max(...speeds).toFixed(2)} ×** the speed`);
 });
 
 it.each(['docs/index.md', 'docs/start/getting-started.md'])('%s installs the file that `npm pack` makes', (file) => {

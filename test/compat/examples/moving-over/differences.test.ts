@@ -1,4 +1,4 @@
-// What docs/start/moving-over says of rearguard. `npm run bench -- differences` tries what it says of the other pools.
+// What docs/start/moving-over says of rearguard.
 import { type OpenPoolOptions, openPool, type Pool, QueueFullError, TaskError, type WorkerInput } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
