@@ -35,8 +35,6 @@ export interface CrewConfig {
   readonly size: CrewSize;
   /** Maximum number of workers beyond `size.max`. Default 0. */
   readonly spareWorkers?: number | undefined;
-  /** Number of tasks that one worker runs at a time. */
-  readonly concurrency: number;
   /** Milliseconds that a worker may be idle before it is stopped, if it is not needed. */
   readonly idleTimeout: number;
   readonly stopTimeout: number;
@@ -86,8 +84,6 @@ export interface CrewEvents {
    * A worker was lost, or was terminated because of a task. `running` holds the leases that it had begun and not ended.
    */
   lost(id: WorkerId, loss: Loss, running: readonly RunningLease[] | undefined): void;
-  /** A worker that was to replace another one (undefined: that one is gone) was lost before it could. */
-  replacementFailed(id: WorkerId, of: WorkerId | undefined, loss: Loss): void;
   /** A worker gets no new tasks. It leaves once it has finished those it has. */
   retiring(id: WorkerId): void;
   /** The thread of a worker is gone. `replaced`: another worker has its slot, or none is needed. */
@@ -127,20 +123,19 @@ export class Crew {
   constructor(config: CrewConfig, events: CrewEvents) {
     this.config = config;
     this.events = events;
-    const { size, concurrency, recycle, idleTimeout, stopTimeout } = config;
+    const { size, recycle, idleTimeout, stopTimeout } = config;
     const timer = timersOf(config.clock);
     const { background = timer, backoff = background, fair = (same) => same, spareWorkers = 0 } = config;
     const now = (): number => config.clock.now();
     const jitter = jitterFrom(config.seed ?? 0);
     this.jitter = jitterFrom(config.seed ?? 0);
     this.slotManager = new SlotManager(
-      { size, concurrency, recycle, timer, background, backoff, now, jitter, idleTimeout, spareWorkers },
+      { size, recycle, timer, background, backoff, now, jitter, idleTimeout, spareWorkers },
       {
-        open: (slot, as) => this.open(slot, as),
+        open: (slot) => this.open(slot),
         startCancelled: (id) => this.events.startCancelled(id),
         retire: (worker) => this.lifecycle.retire(worker),
         admit: ({ id }) => this.events.frame(id, { type: 'ready' }),
-        replacementLost: ({ id, slot }, loss) => this.events.replacementFailed(id, slot.worker?.id, loss),
       },
     );
     this.lifecycle = new WorkerLifecycle(
@@ -208,7 +203,7 @@ export class Crew {
     worker.inHand += frame.values.length;
     if (worker.link.collect) this.collectLater();
     this.lifecycle.report(worker);
-    this.slotManager.loadChanged(worker);
+    this.slotManager.recycleIfDue(worker);
   }
 
   /** Returns the leases that a worker has begun and not ended, or undefined if they are unknown. */
@@ -314,7 +309,7 @@ export class Crew {
     }, COLLECT_MS);
   }
 
-  private open(slot: WorkerSlot, as: 'worker' | 'replacement'): void {
+  private open(slot: WorkerSlot): void {
     const { reservedId } = slot;
     const id = reservedId ?? this.nextId++;
     slot.reservedId = undefined;
@@ -325,7 +320,7 @@ export class Crew {
     });
     const share = this.slotManager.limits.max > 1 ? 1 - STAGGER * this.jitter() : 1;
     const worker = newSupervisedWorker(id, slot, link, share);
-    slot[as] = worker;
+    slot.worker = worker;
     this.workers.set(id, worker);
     if (!this.keepsProcessAlive) link.keepProcessAlive(false);
     if (reservedId === undefined) this.events.joined(id);
@@ -365,7 +360,6 @@ export class Crew {
     worker.inHand = Math.max(0, worker.inHand - leases.length);
     this.lifecycle.report(worker);
     this.lifecycle.stopWhenIdle(worker);
-    this.slotManager.loadChanged(worker);
   }
 
   private ready(worker: SupervisedWorker): void {
@@ -374,9 +368,8 @@ export class Crew {
     this.mayHeal = true;
     this.lifecycle.ready(worker);
     for (const message of this.broadcasts) worker.link.send({ type: 'broadcast', message });
-    // Report the new worker before the one that it replaces retires. A listener may stop the whole crew, so check
-    // again.
     this.lifecycle.report(worker);
+    // A listener may have stopped the crew.
     if (isListening(worker)) this.slotManager.ready(worker);
     this.review();
   }

@@ -1,8 +1,6 @@
 import type { Recycle } from '../base/contract/pool-options.js';
 import type { MemoryUse } from '../base/wire/worker-frames.js';
 
-const INITIAL_DELAY_MS = 1_000;
-const MAX_DELAY_MS = 60_000;
 /** A worker is recycled up to this share of its limits early, like `max_requests_jitter` of Gunicorn but never late. */
 export const STAGGER = 0.2;
 
@@ -20,10 +18,6 @@ export interface Service {
   /** What the worker reported last. */
   readonly memory: MemoryUse | undefined;
 }
-
-/** Whether a worker has been given all the tasks that it may run. */
-export const hasRunAllTasks = ({ afterTasks }: Recycle, { answered, inHand, spoiled }: Service): boolean =>
-  spoiled !== undefined || (afterTasks !== undefined && answered + inHand >= afterTasks);
 
 const isAbove = (used = 0, limit = Number.POSITIVE_INFINITY, share = 1): boolean => used > limit * share;
 
@@ -45,12 +39,3 @@ export function lowLimitWarning(recycle: Recycle, { heapMb, rssMb = 0 }: MemoryU
   const option = isHeap ? 'aboveHeapMb' : 'aboveRssMb';
   return `recycle.${option} is ${recycle[option]}, but a fresh worker uses ${Math.ceil(isHeap ? heapMb : rssMb)} MiB, so workers are replaced after their first task. Raise the limit`;
 }
-
-/**
- * Returns the milliseconds until the next try to replace a worker. The old worker keeps running tasks in the meantime,
- * so there is no hurry.
- *
- * @param misses - number of replacements in a row that could not be started, from 1
- */
-export const recycleRetryDelay = (misses: number): number =>
-  Math.min(MAX_DELAY_MS, INITIAL_DELAY_MS * 2 ** (misses - 1));

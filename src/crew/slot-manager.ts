@@ -3,7 +3,7 @@ import type { WorkerId } from '../base/contract/task.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import { type CrewSize, growth, surplus, targetSize } from './crew-size.js';
 import type { Loss } from './link/link.js';
-import { hasRunAllTasks, recycleRetryDelay, shouldRecycle } from './recycle-policy.js';
+import { shouldRecycle } from './recycle-policy.js';
 import { isOwnFault, MAX_FAILURES, restartDelay, STABLE_MS } from './restart-policy.js';
 import type { CancelTimer, StartTimer } from './timers.js';
 import {
@@ -23,8 +23,6 @@ export interface SlotManagerConfig {
   readonly spareWorkers: number;
   /** Milliseconds between two looks for spare workers that are no longer needed. */
   readonly idleTimeout: number;
-  /** Number of tasks that one worker runs at a time. */
-  readonly concurrency: number;
   readonly recycle: Recycle;
   readonly timer: StartTimer;
   /** Timers that do not keep the process alive. */
@@ -38,16 +36,14 @@ export interface SlotManagerConfig {
 
 /** What the slot manager lets the crew do. */
 export interface SlotActions {
-  /** Starts a worker in an empty slot, or a replacement beside the worker that is there. */
-  open(slot: WorkerSlot, as: 'worker' | 'replacement'): void;
+  /** Starts a worker in an empty slot. */
+  open(slot: WorkerSlot): void;
   /** Reports that the worker with a reserved id is not started after all. */
   startCancelled(id: WorkerId): void;
   /** Gives a worker no new tasks, and stops it once it has finished those it has. */
   retire(worker: SupervisedWorker): void;
   /** Lets a ready worker receive tasks. */
   admit(worker: SupervisedWorker): void;
-  /** Reports that a replacement was lost before it took its slot. */
-  replacementLost(worker: SupervisedWorker, loss: Loss): void;
 }
 
 /**
@@ -136,9 +132,7 @@ export class SlotManager {
     held.peak = Math.max(held.peak, count);
     const spares = Math.min(count, config.spareWorkers);
     if (isStarving && limits.max + spares > this.size.max) this.allowSpares(spares);
-    let workers = 0;
-    for (const { isDown, predecessor } of this.slots) workers += Number(!isDown) + Number(predecessor !== undefined);
-    return count >= workers;
+    return count >= this.slots.size - this.down.length;
   }
 
   /** Starts missing workers, and retires workers that have been idle too long and are not needed. */
@@ -147,7 +141,7 @@ export class SlotManager {
     while (!this.closed && !this.isOut && growth(this.size, this.target, countSlots(this.slots)) > 0) {
       const slot = emptySlot();
       this.slots.add(slot);
-      this.actions.open(slot, 'worker');
+      this.actions.open(slot);
     }
     this.retireSurplus();
   }
@@ -162,50 +156,26 @@ export class SlotManager {
     for (const { worker } of this.down) void worker?.link.terminate();
   }
 
-  /**
-   * Called when a worker is ready. If it is a replacement, the old worker retires, and the new one takes the slot as
-   * soon as there is room.
-   */
+  /** Called when a worker is ready. */
   ready(worker: SupervisedWorker): void {
     const { slot } = worker;
     if (slot.isDown) this.revive();
     if (slot.failures > 0) this.expireFailures(worker);
     // A listener may have stopped the crew.
     if (worker.phase !== 'ready') return;
-    if (slot.replacement !== worker) return this.excess > 0 ? this.actions.retire(worker) : this.actions.admit(worker);
-    slot.failedReplacements = 0;
-    if (slot.worker) this.actions.retire(slot.worker);
-    this.handOverSlot(slot);
+    if (this.excess > 0) this.actions.retire(worker);
+    else this.actions.admit(worker);
   }
 
   /** Called when a worker has sent outcomes, which proves that its slot works. */
   answered(worker: SupervisedWorker): void {
-    if (worker.slot.worker === worker) worker.slot.failures = 0;
-    this.loadChanged(worker);
+    worker.slot.failures = 0;
+    this.recycleIfDue(worker);
   }
 
-  /** Called when the number of unanswered tasks of a worker has changed. */
-  loadChanged(worker: SupervisedWorker): void {
-    if (worker.retired) this.handOverSlot(worker.slot);
-    else this.recycleIfDue(worker);
-  }
-
-  /** Replaces a worker if it has served long enough. */
+  /** Retires a worker that has reached a recycling limit. Once it has exited, `adjust` starts another if one is needed. */
   recycleIfDue(worker: SupervisedWorker): void {
-    const { slot } = worker;
-    const { recycle } = this.config;
-    // A spoiled worker is of no use, and the predecessor may have a long task.
-    if (worker.spoiled && slot.predecessor && !this.closed && isSteady(worker)) this.retireWithoutReplacement(worker);
-    // Only one extra worker per slot: the predecessor must be gone before the next replacement starts.
-    if (this.closed || slot.predecessor || !isSteady(worker) || !shouldRecycle(recycle, worker)) return;
-    // Do not replace a worker that is not needed: the new one would never be idle long enough to leave.
-    const isUnwanted = this.excess > 0 || (worker.inHand === 0 && this.surplus > 0);
-    // If a replacement has failed and the worker may run no more tasks, it only takes up room for a new one.
-    const isExhausted = slot.pendingRecycle !== undefined && hasRunAllTasks(recycle, worker);
-    // A slot that always has a replacement would never be down.
-    const isFailing = slot.failures > 1;
-    if (recycle.overlap === false || isUnwanted || isExhausted || isFailing) this.retireWithoutReplacement(worker);
-    else if (!slot.pendingRecycle) this.actions.open(slot, 'replacement');
+    if (!this.closed && isSteady(worker) && shouldRecycle(this.config.recycle, worker)) this.retire(worker);
   }
 
   /** Retires idle workers that are not needed, those in the newest slots first. */
@@ -217,32 +187,19 @@ export class SlotManager {
   }
 
   /** Called when a worker has left as it was told. */
-  left(worker: SupervisedWorker): void {
-    const { slot } = worker;
-    this.clearPredecessor(worker);
-    if (slot.replacement === worker) slot.replacement = undefined;
-    if (slot.worker !== worker) return;
+  left({ slot }: SupervisedWorker): void {
     slot.worker = undefined;
-    cancelSlotTimers(slot);
-    if (!this.promote(slot)) this.slots.delete(slot);
+    this.drop(slot);
   }
 
   /** Called when a worker was lost. Returns false if its slot is down. */
   lost(worker: SupervisedWorker, loss: Loss, running: readonly RunningLease[] | undefined): boolean {
     const { slot } = worker;
-    this.clearPredecessor(worker);
-    if (slot.replacement === worker) {
-      slot.replacement = undefined;
-      if (!this.closed) this.actions.replacementLost(worker, loss);
-      this.retryReplacement(slot);
-    } else if (slot.worker === worker) {
-      slot.worker = undefined;
-      slot.failures = isOwnFault(loss, running, worker.inHand) ? slot.failures + 1 : 0;
-      if (slot.failures === MAX_FAILURES) slot.downSince = this.config.now();
-      // A slot whose worker has failed with tasks waiting must keep its count, or such workers would be started for ever.
-      return this.refillLostSlot(slot, worker.retired && (slot.failures === 0 || worker.inHand === 0));
-    }
-    return true;
+    slot.worker = undefined;
+    slot.failures = isOwnFault(loss, running, worker.inHand) ? slot.failures + 1 : 0;
+    if (slot.failures === MAX_FAILURES) slot.downSince = this.config.now();
+    // A slot whose worker has failed with tasks waiting must keep its count, or such workers would be started for ever.
+    return this.refillLostSlot(slot, worker.retired && (slot.failures === 0 || worker.inHand === 0));
   }
 
   /** Lets the crew have so many workers beyond `max`. */
@@ -260,8 +217,8 @@ export class SlotManager {
   }
 
   /**
-   * Removes slots beyond `max`: empty ones first, then those whose workers are least busy. Workers that are starting or
-   * being replaced have their turn when that is done.
+   * Removes slots beyond `max`: empty ones first, then those whose workers are least busy. Workers that are starting
+   * are checked when they are ready.
    */
   private trim(): void {
     if (this.closed || this.slots.size <= this.size.max) return;
@@ -269,13 +226,13 @@ export class SlotManager {
       if (!slot.worker && countSlots(this.slots).filled > this.size.max) this.drop(slot);
     const steady = [...this.slots].flatMap(({ worker }) => (worker && isSteady(worker) ? [worker] : []));
     steady.sort((a, b) => a.inHand - b.inHand || b.id - a.id);
-    for (const worker of steady) if (this.excess > 0 && isSteady(worker)) this.retireWithoutReplacement(worker);
+    for (const worker of steady) if (this.excess > 0 && isSteady(worker)) this.retire(worker);
   }
 
-  /** Number of slots whose worker is ready and is to stay, or is being replaced. */
+  /** Number of slots whose worker is ready and is to stay. */
   private get serving(): number {
     let count = 0;
-    for (const { worker, replacement } of this.slots) if (replacement || worker?.phase === 'ready') count++;
+    for (const { worker } of this.slots) if (worker?.phase === 'ready') count++;
     return count;
   }
 
@@ -289,7 +246,7 @@ export class SlotManager {
 
   private refillLostSlot(slot: WorkerSlot, wasRetired: boolean): boolean {
     cancelSlotTimers(slot);
-    if (this.closed || this.promote(slot)) return true;
+    if (this.closed) return true;
     if (wasRetired) {
       this.slots.delete(slot);
     } else if (slot.failures < MAX_FAILURES) {
@@ -302,42 +259,15 @@ export class SlotManager {
     return true;
   }
 
-  /** Moves the replacement into the slot. Returns false if there is none. */
-  private promote(slot: WorkerSlot): boolean {
-    const { replacement: next } = slot;
-    slot.worker = next;
-    slot.replacement = undefined;
-    if (next?.phase === 'ready') this.actions.admit(next);
-    return next !== undefined;
-  }
-
-  /**
-   * Gives the slot to its replacement, if that is ready and the old worker has fewer tasks than it may run at a time.
-   */
-  private handOverSlot(slot: WorkerSlot): void {
-    const { worker, replacement: next } = slot;
-    if (this.closed || next?.phase !== 'ready' || (worker && worker.inHand >= this.config.concurrency)) return;
-    slot.predecessor = worker;
-    this.promote(slot);
-  }
-
-  /** Retires a worker without a replacement. If a worker is missing after that, it is started then. */
-  private retireWithoutReplacement(worker: SupervisedWorker): void {
+  private retire(worker: SupervisedWorker): void {
     cancelSlotTimers(worker.slot);
     this.actions.retire(worker);
-  }
-
-  /** Called when a worker is gone. If it was the predecessor in its slot, the present worker may be replaced now. */
-  private clearPredecessor({ slot, id }: SupervisedWorker): void {
-    if (slot.predecessor?.id !== id) return;
-    slot.predecessor = undefined;
-    if (slot.worker) this.recycleIfDue(slot.worker);
   }
 
   private refill(slot: WorkerSlot): void {
     slot.pendingStart = undefined;
     // The other slots may have enough workers by now.
-    if (!this.closed && countSlots(this.slots).filled < this.target) this.actions.open(slot, 'worker');
+    if (!this.closed && countSlots(this.slots).filled < this.target) this.actions.open(slot);
     else this.drop(slot);
   }
 
@@ -370,7 +300,7 @@ export class SlotManager {
     // The last slot stays even if no task needs it: only a probe can end an outage.
     for (const slot of this.down.reverse()) if (this.slots.size > 1 && this.surplus > 0) this.drop(slot);
     const [slot] = this.down;
-    if (slot) this.actions.open(slot, 'worker');
+    if (slot) this.actions.open(slot);
   }
 
   /** Fills the slots that are down. They keep their counts, so one more failure takes each down again. */
@@ -396,16 +326,5 @@ export class SlotManager {
     cancelSlotTimers(slot);
     slot.reservedId = undefined;
     if (reservedId !== undefined) this.actions.startCancelled(reservedId);
-  }
-
-  private retryReplacement(slot: WorkerSlot): void {
-    slot.failedReplacements++;
-    const { worker } = slot;
-    if (this.closed || !worker || worker.retired) return;
-    slot.pendingRecycle = this.config.background(() => {
-      slot.pendingRecycle = undefined;
-      if (slot.worker) this.recycleIfDue(slot.worker);
-    }, recycleRetryDelay(slot.failedReplacements));
-    this.recycleIfDue(worker);
   }
 }

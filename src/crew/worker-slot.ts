@@ -16,20 +16,12 @@ export type WorkerPhase = 'starting' | 'ready' | 'retiring' | 'stopping' | 'stop
 /** One position in a crew, which the crew keeps filled. */
 export interface WorkerSlot {
   worker: SupervisedWorker | undefined;
-  /** Started beside the worker. It takes the slot once it is ready and the worker can run another task. */
-  replacement: SupervisedWorker | undefined;
-  /** The worker that had the slot before, until it is gone. */
-  predecessor: SupervisedWorker | undefined;
   /** Number of failures in a row that were not caused by a task. */
   failures: number;
-  /** Number of replacements in a row that were lost before they took the slot. */
-  failedReplacements: number;
   /** Set while the start of a new worker is scheduled. */
   pendingStart: CancelTimer | undefined;
   /** The id of that worker, once it has joined. */
   reservedId: WorkerId | undefined;
-  /** Set while the next try to replace the worker is scheduled. */
-  pendingRecycle: CancelTimer | undefined;
   /** Set while the failures of the slot are about to expire. */
   pendingExpiry: CancelTimer | undefined;
   /** It has failed too often, and no worker has been ready in it since. It is empty, or its worker is a probe. */
@@ -67,13 +59,9 @@ export interface SupervisedWorker extends Service {
 
 export const emptySlot = (): WorkerSlot => ({
   worker: undefined,
-  replacement: undefined,
-  predecessor: undefined,
   failures: 0,
-  failedReplacements: 0,
   pendingStart: undefined,
   reservedId: undefined,
-  pendingRecycle: undefined,
   pendingExpiry: undefined,
   isDown: false,
   downSince: 0,
@@ -111,12 +99,9 @@ export function memberState({ phase, inHand }: SupervisedWorker): MemberState {
   return phase;
 }
 
-/** Whether a worker is ready, is to stay, and has no replacement under way. */
+/** Whether a worker is ready and is to stay. */
 export const isSteady = (worker: SupervisedWorker): boolean =>
-  worker.phase === 'ready' &&
-  worker.terminationReason === undefined &&
-  worker.slot.worker === worker &&
-  !worker.slot.replacement;
+  worker.phase === 'ready' && worker.terminationReason === undefined;
 
 /** Whether frames reach the solver: its `setup` has run, and it was not told to stop. */
 export const isListening = ({ phase }: SupervisedWorker): boolean => phase === 'ready' || phase === 'retiring';
@@ -139,15 +124,14 @@ export function clearServiceTimers(worker: SupervisedWorker): void {
 /** Cancels all timers of a slot. */
 export function cancelSlotTimers(slot: WorkerSlot): void {
   slot.pendingStart?.();
-  slot.pendingRecycle?.();
   slot.pendingExpiry?.();
-  slot.pendingStart = slot.pendingRecycle = slot.pendingExpiry = undefined;
+  slot.pendingStart = slot.pendingExpiry = undefined;
 }
 
-/** Counts the slots of a crew. A worker and its replacement share one slot. */
+/** Counts the slots of a crew. */
 export function countSlots(slots: ReadonlySet<WorkerSlot>): Headcount {
   let filled = 0;
-  for (const { worker, replacement, pendingStart, isDown } of slots)
-    if (isDown || pendingStart || replacement || (worker && !worker.retired)) filled++;
+  for (const { worker, pendingStart, isDown } of slots)
+    if (isDown || pendingStart || (worker && !worker.retired)) filled++;
   return { filled, slots: slots.size };
 }

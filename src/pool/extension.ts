@@ -68,4 +68,4 @@ export { type Destination, SOURCE, sourceFor, streamFrom, streamOf } from './str
 export { streams } from './streams/result-streams.js';
 export type { KeptResults, KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
 export { assemblePool } from './topology.js';
-export { noWorkersError, replacementWarning, sickWarning } from './worker-events.js';
+export { noWorkersError, sickWarning } from './worker-events.js';

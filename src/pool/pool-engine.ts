@@ -220,9 +220,9 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const { membership, dispatcher } = this.stages;
     const lingering = this.stages.lingering?.count ?? 0;
     const closing = (this.shutdown.early ?? this.shutdown.cancelled) !== undefined;
-    const { lostWorkers, failedReplacements } = this.workers;
+    const { lostWorkers } = this.workers;
     const workers = membership.workerStatus();
-    const rest = { closing, dropped: this.feeds.dropped, lostWorkers, failedReplacements, lingering, workers };
+    const rest = { closing, dropped: this.feeds.dropped, lostWorkers, lingering, workers };
     const counts = statusOf(this.phase, dispatcher.state, (feed) => this.feeds.total(feed), rest);
     const status = this.metrics.status(counts, countsBySolver(dispatcher.state, this.solverNames));
     return this.stages.crew.describe?.(status) ?? status;

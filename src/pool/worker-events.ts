@@ -9,7 +9,6 @@ import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { UpFrame } from '../base/wire/worker-frames.js';
 import type { CrewEvents, Outage } from '../crew/crew.js';
 import type { Loss } from '../crew/link/link.js';
-import { describeLoss } from '../crew/restart-policy.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import { OutlierDetector } from '../dispatch/outlier-detector.js';
@@ -40,7 +39,6 @@ export interface WorkerEventsPool {
 /** Passes on what the crew reports about its workers, and counts the lost ones. */
 export class WorkerEvents implements CrewEvents {
   lostWorkers = 0;
-  failedReplacements = 0;
   presentOutage: Outage | undefined;
   readonly outliers: OutlierDetector<WorkerId> = new OutlierDetector(
     (id) => (this.pool.stages.dispatcher.state.workers.get(id)?.isRetiring === false ? id : undefined),
@@ -104,10 +102,6 @@ export class WorkerEvents implements CrewEvents {
     stages.dispatcher.lost(id, loss, running);
   }
 
-  replacementFailed(id: WorkerId, of: WorkerId | undefined, loss: Loss): void {
-    if (this.failedReplacements++ === 0) this.pool.stages.warn(replacementWarning(id, of, loss));
-  }
-
   retiring(id: WorkerId): void {
     this.pool.stages.dispatcher.apply({ type: 'worker-retiring', worker: id });
   }
@@ -147,12 +141,3 @@ export const sickWarning = (measure: string, error: unknown): string =>
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
   new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause });
-
-/** Builds the warning about a worker that was lost before it could replace another. */
-export function replacementWarning(id: WorkerId, of: WorkerId | undefined, loss: Loss): string {
-  const old = of === undefined ? 'a worker that was to be recycled' : `worker ${of}, which was to be recycled`;
-  return (
-    `worker ${id} ${describeLoss(loss)} before it could replace ${old}. It will be tried again, and PoolStatus.failedReplacements counts on. ` +
-    "If setup needs what the old worker's teardown gives back (a lock, a port, a file), use recycle: { overlap: false }"
-  );
-}

@@ -24,10 +24,10 @@ it.each([true, false])(
   },
 );
 
-it.each([true, false])('exit handlers run when a worker is recycled; overlap: %s', async (overlap) => {
+it('exit handlers run when a worker is recycled', async () => {
   const onExit = gate();
   const setupData = { onExit: onExit.cells, holdsThread: true };
-  const pool = open({ size: 1, recycle: { afterTasks: 1, overlap }, setupData });
+  const pool = open({ size: 1, recycle: { afterTasks: 1 }, setupData });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await until(pool.quorum$, ({ members }) => members.length === 1 && members[0]?.id === 'worker-2');
   expect(exits(onExit)).toBe(1);

@@ -21,7 +21,7 @@ const EXIT = { do: 'exit', code: 3 };
 const ONCE = { maxAttempts: 1 };
 const ENDS = [
   ['crashes', {}, EXIT],
-  ['is recycled without overlap', { recycle: { afterTasks: 1, overlap: false } }, { do: 'echo' }],
+  ['is recycled', { recycle: { afterTasks: 1 } }, { do: 'echo' }],
 ] as const;
 
 it('completes only after every thread has exited and observers were told', async () => {

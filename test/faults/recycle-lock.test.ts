@@ -5,7 +5,7 @@ import { openPool, type Pool } from 'rearguard';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Recycle } from '../../src/base/contract/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { type Deed, expectEnd, typedFixture, until } from '../support/mission.js';
+import { type Deed, expectEnd, typedFixture } from '../support/mission.js';
 
 expectNothingLeftBehind();
 
@@ -34,33 +34,11 @@ const locked = (recycle: Recycle): Pool<Deed, unknown> =>
 
 const deed: Deed = { do: 'nothing' };
 
-it('overlap: false ends the old worker before the new one is started, so its lock is free', async () => {
-  const pool = locked({ afterTasks: 2, overlap: false });
+it('recycling ends the old worker before the new one is started, so its lock is free', async () => {
+  const pool = locked({ afterTasks: 2 });
   const workers = await Promise.all(Array.from({ length: 8 }, () => pool.run(deed)));
   expect(workers).toEqual([1, 1, 2, 2, 3, 3, 4, 4]);
   await pool.close();
-  expect(await expectEnd(pool)).toMatchObject({ done: 8, lostWorkers: 0, failedReplacements: 0 });
+  expect(await expectEnd(pool)).toMatchObject({ done: 8, lostWorkers: 0 });
   expect(warnings).toEqual([]);
-});
-
-it('a replacement that fails in setup is told at once; a worker that may run no more makes room for another', async () => {
-  const pool = locked({ afterTasks: 2 });
-  const workers = await Promise.all(Array.from({ length: 4 }, () => pool.run(deed)));
-  expect(workers).toEqual([1, 1, 3, 3]);
-  await pool.close();
-  const { failedReplacements } = await expectEnd(pool);
-  expect(failedReplacements).toBeGreaterThanOrEqual(1);
-  expect(warnings).toHaveLength(1);
-  expect(warnings[0]).toMatch(
-    /^worker 2 failed in setup \(Error: EEXIST.*before it could replace worker 1.*overlap: false/,
-  );
-});
-
-it('a worker that is only old goes on, and the failed replacement is told', async () => {
-  const pool = locked({ afterMs: 20 });
-  await until(pool.status$, (status) => status.failedReplacements === 1);
-  expect(await pool.run(deed)).toBe(1);
-  expect(warnings).toHaveLength(1);
-  await pool.close();
-  expect(await expectEnd(pool)).toMatchObject({ done: 1, lostWorkers: 1, failedReplacements: 1 });
 });

@@ -1,4 +1,4 @@
-import type { Pool, Quorum } from 'rearguard';
+import type { Quorum } from 'rearguard';
 import { expect, it } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -8,33 +8,19 @@ import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '
 expectNothingLeftBehind();
 
 const atWork = (quorum: Quorum): number[] => workersIn(quorum, 'idle', 'busy');
+const isRenewed = (quorum: Quorum): boolean => atWork(quorum).filter((id) => id > 2).length === 2;
 const log = () => sharedCells(2);
 
-/** Records the lowest number of ready workers after `size` was first reached. Call the result before closing. */
-function watch(pool: Pool<Deed, unknown>, size: number): () => number {
-  let fewest = Number.POSITIVE_INFINITY;
-  const subscription = pool.quorum$.subscribe((quorum) => {
-    const { length } = atWork(quorum);
-    if (length >= size || fewest < Number.POSITIVE_INFINITY) fewest = Math.min(fewest, length);
-  });
-  return () => {
-    subscription.unsubscribe();
-    return fewest;
-  };
-}
-
-it('by tasks: the replacement is ready before the old one leaves, which tears down; no task notices', async () => {
+it('by tasks: the old one tears down; no task notices', async () => {
   const cells = log();
   const pool = open({ size: 2, queueCapacity: 1, recycle: { afterTasks: 10 }, setupData: { log: cells } });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
-  const fewest = watch(pool, 2);
   let given = 0;
   // Tasks are not distributed evenly, so the scheduler goes on until both workers have done enough.
   function* deeds(): Generator<Deed> {
-    for (; Math.min(...atWork(latest(pool.quorum$))) <= 2; given++) yield { do: 'busy', ms: 1 };
+    for (; !isRenewed(latest(pool.quorum$)); given++) yield { do: 'busy', ms: 1 };
   }
   const outcomes = await all(pool.outcomes(deeds));
-  expect(fewest()).toBe(2);
   expect(outcomes).toHaveLength(given);
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
   expect(await closed(pool)).toMatchObject({ done: given, retried: 0, lostWorkers: 0 });
@@ -46,9 +32,7 @@ it('by age, while nobody has anything to do', async () => {
   const cells = log();
   const pool = open({ size: 2, recycle: { afterMs: 60 }, setupData: { log: cells } });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
-  const fewest = watch(pool, 2);
   await until(pool.quorum$, (quorum) => Math.min(...quorum.members.map(({ id }) => Number(id.slice(7)))) > 4);
-  expect(fewest()).toBe(2);
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
   expect(read(cells, 1)).toBe(read(cells, 0));
 });
@@ -57,12 +41,10 @@ it('by heap, as soon as an answer tells of it', async () => {
   const pool = open({ size: 1, recycle: { aboveHeapMb: 60 } });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 1);
-  const fewest = watch(pool, 1);
   // The worker checks its heap only now and then, so the loop keeps giving it tasks.
   for (let rounds = 0; atWork(latest(pool.quorum$)).includes(1); rounds++) {
     await pool.run(rounds === 0 ? { do: 'hoard', mb: 80 } : { do: 'busy', ms: 10 });
   }
-  expect(fewest()).toBe(1);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2 });
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0, retried: 0 });
 });
@@ -73,25 +55,19 @@ it('lets the old one finish what it has', async () => {
   const long = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);
   expect(await pool.run({ do: 'echo', value: 'first' })).toBe('first');
-  await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(2));
-  expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2 });
+  const next = pool.run({ do: 'context' });
+  expect(latest(pool.status$).workers).toHaveLength(1);
   held.open();
+  expect(await next).toMatchObject({ workerId: 2 });
   expect(await long).toMatchObject({ workerId: 1, attempt: 1 });
   expect(await closed(pool)).toMatchObject({ done: 3, lostWorkers: 0 });
 });
 
-it('keeps the old one while its replacement cannot be started', async () => {
-  const counter = sharedCells(1);
-  const fails = { do: 'throw', message: 'no connection' };
-  const third = gate();
-  const setups = { 2: fails, 3: { do: 'gate', gate: third.cells } };
-  const pool = open({ size: 1, recycle: { aboveHeapMb: 1 }, setupData: { counter, setups } });
+it('starts another replacement if the first one fails in setup', async () => {
+  const setupData = { counter: sharedCells(1), setups: { 2: { do: 'throw', message: 'no connection' } } };
+  const pool = open({ size: 1, recycle: { afterTasks: 15 }, setupData });
   expect(await all(pool.solve(echoes(20)))).toHaveLength(20);
-  await until(pool.status$, ({ lostWorkers }) => lostWorkers === 1);
-  expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
-  third.open();
-  await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(3));
-  expect(await closed(pool)).toMatchObject({ done: 21, retried: 0, lostWorkers: 1 });
+  expect(await closed(pool)).toMatchObject({ done: 20, retried: 0, lostWorkers: 1 });
 });
 
 it('ends an old one by force that does not leave, which is no loss', async () => {

@@ -58,7 +58,7 @@ describe('resize', () => {
   it.each([
     ['plain', {}, {}],
     ['recycled after each task', { recycle: { afterTasks: 1 } }, {}],
-    ['recycled without overlap', { recycle: { afterTasks: 3, overlap: false } }, {}],
+    ['recycled after three tasks', { recycle: { afterTasks: 3 } }, {}],
     ['with keys', {}, { key: (n: number) => n % 16 }],
     ['with affinity', {}, { affinity: (n: number) => n % 16, patience: 0 }],
     ['with a short queue', { queueCapacity: 1 }, {}],

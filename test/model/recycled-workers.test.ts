@@ -40,19 +40,16 @@ test('thousands of recycled workers leave no worker behind in memory', async () 
   expect(collected).toBeGreaterThanOrEqual(workers - 2);
 });
 
-test.each([true, false])(
-  'workers that fail by themselves are given up, although each is to be recycled: overlap %s',
-  async (overlap) => {
-    let failures = 0;
-    const onBroadcast = (): void => {
-      if (++failures < 20) throw new Error('no such setting');
-    };
-    const pool = openPool(
-      inlineWorker((task: number) => task, { onBroadcast }),
-      { size: 1, recycle: { afterTasks: 1, overlap } },
-    );
-    pool.broadcast('bad');
-    await expect(pool.run(1)).rejects.toMatchObject({ name: 'SpawnError' });
-    await pool.terminate();
-  },
-);
+test('workers that fail by themselves are given up, although each is to be recycled', async () => {
+  let failures = 0;
+  const onBroadcast = (): void => {
+    if (++failures < 20) throw new Error('no such setting');
+  };
+  const pool = openPool(
+    inlineWorker((task: number) => task, { onBroadcast }),
+    { size: 1, recycle: { afterTasks: 1 } },
+  );
+  pool.broadcast('bad');
+  await expect(pool.run(1)).rejects.toMatchObject({ name: 'SpawnError' });
+  await pool.terminate();
+});

@@ -27,7 +27,7 @@ function database(isUp = true) {
 
 const refused = { status: 'rejected', reason: { name: 'SpawnError', cause: { message: 'no database' } } };
 /** Each task needs a new worker, so an outage is felt at once. */
-const recycle = { afterTasks: 1, overlap: false };
+const recycle = { afterTasks: 1 };
 
 describe('when workers fail to start', () => {
   const pools: { terminate(): Promise<void> }[] = [];

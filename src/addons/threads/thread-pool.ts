@@ -85,7 +85,6 @@ export class ThreadPool<W> {
     const inContext = captureContext();
     const config: CrewConfig = {
       size: { min: settings.size, max: settings.size },
-      concurrency: settings.concurrency,
       idleTimeout: Number.POSITIVE_INFINITY,
       // These workers have no teardown to wait for.
       stopTimeout: 0,
@@ -107,7 +106,6 @@ export class ThreadPool<W> {
       joined: ignore,
       startCancelled: ignore,
       state: ignore,
-      replacementFailed: ignore,
       retiring: ignore,
       workerExited: ignore,
     });

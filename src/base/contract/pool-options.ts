@@ -35,20 +35,14 @@ export interface ResourceLimits {
  * `aboveHeapMb` and `aboveRssMb`. If `size` allows several workers, each is replaced up to a fifth before its limits, so
  * that they do not all start anew at the same moment. A limit of memory that a fresh worker exceeds causes a warning.
  *
- * The replacement starts first. Once it is ready, the old worker gets no new tasks, finishes the tasks that it has,
- * runs `teardown` and stops. The replacement gets its first task when the old worker has a free place. With
- * `concurrency` 1, there are therefore never more running tasks than workers. Each worker has at most one replacement
- * at a time.
- *
- * If the replacement cannot be started, the old worker keeps working, and the pool tries again after 1 s, 2 s, 4 s and
- * so on, up to one minute. `PoolStatus.failedReplacements` counts these failures, and the first one in a pool emits a
- * process warning. A worker that has reached `afterTasks` cannot keep working: it stops, and another worker is started
- * afterwards.
+ * The old worker gets no new tasks, finishes the tasks that it has, runs `teardown` and stops. Then its replacement
+ * starts, so `setup` can acquire what `teardown` has released, such as a lock or a port. In the meantime, tasks go to
+ * the other workers or wait in the queue.
  */
 export interface Recycle {
   /**
    * Maximum number of tasks that a worker runs, a whole number from 1. Every attempt counts, whatever its outcome. With
-   * 1, every task gets a worker of its own, and the next worker starts while the task runs. Default: no limit.
+   * 1, every task gets a worker of its own. Default: no limit.
    */
   readonly afterTasks?: number | undefined;
   /** Maximum age of a worker in milliseconds, above 0, counted from when it was ready. Default: no limit. */
@@ -74,12 +68,6 @@ export interface Recycle {
    * unless they cannot or `maxAttempts` is 1. None of them loses an attempt.
    */
   readonly onErrors?: readonly (string | number)[] | undefined;
-  /**
-   * Whether the replacement starts while the old worker is still running, so that tasks do not have to wait. With
-   * `false`, the old worker stops first. Use this if `setup` needs something that `teardown` releases, such as a lock,
-   * a port or a file. Tasks wait in the meantime, and none is lost. Default true.
-   */
-  readonly overlap?: boolean | undefined;
 }
 
 /**

@@ -88,11 +88,6 @@ export interface PoolStatus {
   readonly dropped: number;
   /** Number of workers that stopped unexpectedly or were terminated because of a task. */
   readonly lostWorkers: number;
-  /**
-   * Number of replacements for recycled workers that were lost before they could take over; see `Recycle`. They count
-   * as lost workers as well.
-   */
-  readonly failedReplacements: number;
   /** Number of workers that the pool has given up and that still run a native call: see `PoolOptions.lingerTimeout`. */
   readonly lingering: number;
   /**

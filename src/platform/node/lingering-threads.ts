@@ -15,17 +15,15 @@ interface PoolOfThreads {
   readonly isolation: 'thread' | 'process';
   readonly lingerTimeout: number;
   readonly size: { readonly max: number };
-  readonly recycle: { readonly overlap: boolean };
 }
 
 /** Creates the lingering threads of a pool with these options. Undefined for processes, which can be ended at any time. */
 export function lingeringThreads(
-  { isolation, lingerTimeout: timeout, size, recycle }: PoolOfThreads,
+  { isolation, lingerTimeout: timeout, size }: PoolOfThreads,
   clock: SchedulerLike,
 ): LingeringThreads | undefined {
   if (isolation === 'process') return undefined;
-  // Without overlap, a worker must have ended before the next one starts.
-  return new NodeLingeringThreads({ timeout, max: recycle.overlap ? size.max : 0, clock });
+  return new NodeLingeringThreads({ timeout, max: size.max, clock });
 }
 
 /** Milliseconds in which a thread that is ended by force is gone, if no native call holds it up. Also the time between two looks for room. */

@@ -12,7 +12,7 @@ const groups = (): Record<string, object> => ({
 
 const WORKER_ADVICE = 'the worker is an argument of openPool and solveWith, and the option worker of workerPool: a URL';
 const FACTORY_ADVICE = 'give a function that makes the worker with it: () => new Worker(url, { … })';
-const RECYCLE_HINT = 'recycle, { afterTasks, afterMs, aboveHeapMb, aboveRssMb, overlap }';
+const RECYCLE_HINT = 'recycle, { afterTasks, afterMs, aboveHeapMb, aboveRssMb }';
 const SIZE_HINT = 'size, a number or { min, max }';
 
 /** Hints by name, in lower case: parts of nested options, and the names that other pools and queues use. Each hint begins with the option that is meant. */
@@ -50,7 +50,7 @@ addAliases('setupData, which setup of the worker file is given', 'workerdata ini
 addAliases('recycle: { afterTasks: 1 }', 'isolateworkers');
 addAliases(
   RECYCLE_HINT,
-  'aftertasks afterms aboveheapmb overlap maxtasksperworker maxtasks maxmemorylimitbeforerecycle maxtasksperchild',
+  'aftertasks afterms aboveheapmb maxtasksperworker maxtasks maxmemorylimitbeforerecycle maxtasksperchild',
 );
 addAliases('retry, { attempts, delay, when }', 'attempts delay when retries maxretries retrylimit retrycount backoff');
 addAliases('rate, { limit, perMs }', 'limit perms ratelimit interval intervalcap');

@@ -47,7 +47,7 @@ export type CheckedPoolOptions = Checked<
     readonly checkClones: CloneCheck;
     readonly window: CheckedWindow | undefined;
     readonly size: { readonly min: number; readonly max: number };
-    readonly recycle: Checked<Recycle, 'overlap'>;
+    readonly recycle: Checked<Recycle, never>;
   };
 
 const range = nested({ min: whole(0), max: whole(1) });
@@ -71,7 +71,6 @@ const NEVER: CheckedPoolOptions['recycle'] = {
   aboveHeapMb: undefined,
   aboveRssMb: undefined,
   onErrors: undefined,
-  overlap: true,
 };
 
 /** The rules for the options of a pool. `defaults.size` is the default number of workers. */
@@ -112,7 +111,6 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
             given.every((each) => Number.isInteger(each) || (typeof each === 'string' && each !== '')),
         ),
       ),
-      overlap: or(flag, true),
     }),
     NEVER,
   ),

@@ -10,7 +10,7 @@ export function statusOf(
   phase: Phase,
   state: PlanView,
   totals: (feed: FeedId) => number | undefined,
-  rest: Pick<PlainStatus, 'closing' | 'dropped' | 'lostWorkers' | 'failedReplacements' | 'lingering' | 'workers'>,
+  rest: Pick<PlainStatus, 'closing' | 'dropped' | 'lostWorkers' | 'lingering' | 'workers'>,
 ): Omit<PlainStatus, 'queuedMs' | 'ranMs'> {
   const sum = closedCounts(state);
   let total: number | undefined = sum.pulled + sum.enqueued;
@@ -79,7 +79,6 @@ export const INITIAL_STATUS: PoolStatus = withText({
   retried: 0,
   dropped: 0,
   lostWorkers: 0,
-  failedReplacements: 0,
   lingering: 0,
   total: undefined,
   rate: 0,

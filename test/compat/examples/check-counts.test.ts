@@ -16,7 +16,6 @@ const CLOSED: PoolStatus = {
   cancelled: 0,
   retried: 0,
   dropped: 0,
-  failedReplacements: 0,
   lingering: 0,
   lostWorkers: 0,
   total: undefined,

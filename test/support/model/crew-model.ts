@@ -18,8 +18,6 @@ import {
 export interface PlaceModel {
   readonly id: number;
   worker: number | undefined;
-  /** Replacement that was started while the worker still runs. */
-  next: number | undefined;
   failures: number;
   /** The slot waits for a new worker. */
   waiting: boolean;
@@ -174,15 +172,13 @@ export class CrewModel {
   refill(place: PlaceModel): void {
     place.waiting = false;
     if (this.filled >= this.target) this.slots = this.slots.filter((each) => each !== place);
-    else this.open(place, 'worker');
+    else this.open(place);
     this.events.reported();
   }
 
   /** The worker has reached its recycling limit. */
   review(worker: WorkerModel): void {
-    if (this.closed) return;
-    if (worker.inHand === 0 && this.surplus > 0) this.retire(worker);
-    else this.open(this.placeOf(worker) as PlaceModel, 'next');
+    if (!this.closed) this.retire(worker);
   }
 
   /** The worker has reached its idle timeout. */
@@ -191,9 +187,9 @@ export class CrewModel {
     this.trim();
   }
 
-  /** Whether the worker is at work, is to stay, and has no replacement on the way. */
+  /** Whether the worker is at work and is to stay. */
   isSteady(worker: WorkerModel): boolean {
-    return worker.crew === 'ready' && !worker.ending && worker.linked && this.placeOf(worker)?.next === undefined;
+    return worker.crew === 'ready' && !worker.ending && worker.linked;
   }
 
   /** Receives the next frame from a worker. */
@@ -257,9 +253,9 @@ export class CrewModel {
   private adjust(): void {
     const count = () => ({ filled: this.filled, slots: this.slots.length });
     while (!this.closed && growth(this.size, this.target, count()) > 0) {
-      const place = { id: this.nextPlace++, worker: undefined, next: undefined, failures: 0, waiting: false };
+      const place = { id: this.nextPlace++, worker: undefined, failures: 0, waiting: false };
       this.slots.push(place);
-      this.open(place, 'worker');
+      this.open(place);
     }
     this.trim();
   }
@@ -272,10 +268,10 @@ export class CrewModel {
     }
   }
 
-  private open(place: PlaceModel, as: 'worker' | 'next'): void {
+  private open(place: PlaceModel): void {
     const worker = workerModel(this.nextWorker++, place.id);
     this.workers.push(worker);
-    place[as] = worker.id;
+    place.worker = worker.id;
     this.events.reported();
   }
 
@@ -283,18 +279,7 @@ export class CrewModel {
     if (worker.crew !== 'starting') return;
     worker.crew = 'ready';
     this.report(worker);
-    if (isListening(worker)) this.succeed(worker);
     if (isListening(worker)) this.events.ready(worker);
-  }
-
-  /** Lets a worker that was started as a replacement take over the slot. */
-  private succeed(worker: WorkerModel): void {
-    const place = this.placeOf(worker);
-    if (place?.next !== worker.id) return;
-    const before = place.worker;
-    place.worker = worker.id;
-    place.next = undefined;
-    if (before !== undefined) this.retire(this.worker(before));
   }
 
   private retire(worker: WorkerModel): void {
@@ -322,8 +307,7 @@ export class CrewModel {
     worker.linked = false;
     worker.remains = [];
     const place = this.placeOf(worker);
-    if (place?.next === worker.id) place.next = undefined;
-    else if (place?.worker === worker.id && !promote(place)) this.slots = this.slots.filter((each) => each !== place);
+    this.slots = this.slots.filter((each) => each !== place);
     this.adjust();
     worker.crew = 'stopped';
     this.report(worker);
@@ -342,13 +326,12 @@ export class CrewModel {
 
   private seeTo(worker: WorkerModel, { running, atStart, forced }: LossModel): void {
     const place = this.placeOf(worker);
-    if (place?.next === worker.id) place.next = undefined;
     if (place?.worker !== worker.id) return;
     const count = running ? running.length : worker.inHand;
     place.worker = undefined;
     place.failures = !forced && (atStart || count === 0) ? place.failures + 1 : 0;
     must(place.failures < MAX_FAILURES, 'a world loses no more workers than it can replace', () => place);
-    if (this.closed || promote(place)) return;
+    if (this.closed) return;
     if (worker.retired || this.filled >= this.target) this.slots = this.slots.filter((each) => each !== place);
     else place.waiting = true;
   }
@@ -374,9 +357,3 @@ const memberState = ({ crew, inHand }: WorkerModel): MemberState => {
   if (crew === 'ready' || crew === 'retiring') return inHand > 0 ? 'busy' : 'idle';
   return crew;
 };
-
-function promote(place: PlaceModel): boolean {
-  place.worker = place.next;
-  place.next = undefined;
-  return place.worker !== undefined;
-}

@@ -52,8 +52,8 @@ export function keyOf(world: World): string {
     if (Number.isFinite(script.cancelsAfter)) key += `,${taken}`;
   }
   for (const worker of workers) key += keyOfWorker(worker, plan.workers.get(worker.id)?.firstOpenLease ?? 0, rank);
-  for (const { id, worker, next, failures, waiting } of crew.slots)
-    key += `@${id}${worker ?? '-'},${next ?? '-'}${failures}${when(waiting, 'w')}`;
+  for (const { id, worker, failures, waiting } of crew.slots)
+    key += `@${id}${worker ?? '-'},${failures}${when(waiting, 'w')}`;
   if (keysOf(plan)) key += world.routing.keyOf(plan);
   if (plan.assigner) key += keyOfWindows(plan);
   if (plan.control) key += `${when(!!shutGateOf(plan), 'G')}${permitGateOf(plan)?.asked.toSorted()}`;

@@ -268,7 +268,6 @@ describe('an elastic crew that shrinks', () => {
     }).allReady();
     crewing.give(1);
     crewing.link(1).answers(1);
-    crewing.link(2).ready();
     expect(crewing.link(1).heard).toEqual(['tasks', 'stop']);
     // The first is the look for answers.
     expect(waits).toEqual([10, 50]);

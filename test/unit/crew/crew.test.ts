@@ -105,12 +105,11 @@ describe('taking tasks back', () => {
     const crewing = new Crewing({ recycle: { afterTasks: 1 } }).allReady();
     crewing.give(1, 2);
     crewing.link(1).answers(1);
-    crewing.link(2).ready();
     expect(crewing.log).toContain('retiring 1');
     crewing.said();
     crewing.link(1).gives = [1];
     crewing.crew.revokeUnstarted(1, 1);
-    expect(crewing.said()).toEqual(['1 is idle', '1 is stopping', 'frame 2 ready']);
+    expect(crewing.said()).toEqual(['1 is idle', '1 is stopping']);
   });
 });
 
@@ -165,11 +164,12 @@ describe('broadcasts', () => {
     const crewing = new Crewing({ recycle: { afterTasks: 1 } }).allReady();
     crewing.give(1, 2);
     crewing.link(1).answers(1);
-    crewing.link(2).ready();
     crewing.crew.broadcast('a');
     crewing.link(1).answers(1);
     crewing.crew.broadcast('b');
     expect(crewing.link(1).heard).toEqual(['tasks', 'broadcast a', 'stop']);
+    crewing.link(1).stops();
+    crewing.link(2).ready();
     expect(crewing.link(2).heard).toEqual(['broadcast a', 'broadcast b']);
   });
 });

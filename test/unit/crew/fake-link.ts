@@ -124,7 +124,6 @@ export class Crewing {
     this.crew = new Crew(
       {
         size: { min: 1, max: 1 },
-        concurrency: 1,
         idleTimeout: 10_000,
         stopTimeout: 5_000,
         recycle: {},
@@ -145,7 +144,6 @@ export class Crewing {
           this.losses.push(loss);
           note(`lost ${id}`);
         },
-        replacementFailed: (id, of, { reason }) => note(`${id} failed to replace ${of}: ${reason}`),
         retiring: (id) => note(`retiring ${id}`),
         workerExited: (id, replaced) => note(`left ${id}${replaced ? ', struck off' : ''}`),
         outage: (outage) => note(outage ? `out since ${outage.since}: ${outage.loss.reason}` : 'back'),

@@ -65,7 +65,6 @@ const POOL_DEFAULTS = {
     aboveHeapMb: undefined,
     aboveRssMb: undefined,
     onErrors: undefined,
-    overlap: true,
   },
   resourceLimits: undefined,
   env: undefined,
@@ -162,7 +161,6 @@ describe('good options', () => {
         aboveHeapMb: 0.5,
         aboveRssMb: 0.5,
         onErrors: ['ExitStatus', 14],
-        overlap: false,
       },
       resourceLimits: { maxOldGenerationSizeMb: 64, maxYoungGenerationSizeMb: 8, codeRangeSizeMb: 4, stackSizeMb: 1.5 },
       env: { MODE: 'test' },
@@ -368,7 +366,6 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
       'recycle.onErrors',
       'recycle.onErrors must be an array of names or codes of errors, such as ["ExitStatus"]: got "Trap"',
     ],
-    [{ recycle: { overlap: 1 } }, 'recycle.overlap', 'recycle.overlap must be true or false: got 1'],
     [{ recycle: { afterMs: 0 } }, 'recycle.afterMs', `recycle.afterMs ${MS} 0`],
     [{ recycle: { aboveHeapMb: 0 } }, 'recycle.aboveHeapMb', 'recycle.aboveHeapMb must be a number above 0: got 0'],
     [
