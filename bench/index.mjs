@@ -3,9 +3,7 @@ const BENCHES = {
   calls: async () => (await import('./calls/index.mjs')).calls,
   faults: async () => (await import('./faults/index.mjs')).faults,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
-  nats: async () => (await import('./nats/index.mjs')).nats,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
-  scale: async () => (await import('./scale/index.mjs')).scale,
   tables: async () => (await import('./jobs/pages.mjs')).tables,
 };
 

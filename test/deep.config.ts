@@ -1,15 +1,9 @@
 // The second tier, `npm run test:deep`: the explorer and the properties at full size, chaos, and real NATS servers.
 import { defineConfig } from 'vitest/config';
-import { CACHED, CACHED_NEWEST } from '../scripts/nats-server.mjs';
 import { alias } from '../vitest.config.js';
+import { CACHED_NEWEST } from './support/nats/nats-server.mjs';
 import { plainExports } from './support/plain-exports.js';
 import { fullSize, ROOT, tier } from './support/tiers.js';
-
-/** The oldest server that is supported runs all of these, and the newest runs the faults. */
-const onServer = (name: string, server: string, ...include: string[]) => ({
-  extends: true as const,
-  test: { name, include, env: { NATS_SERVER_BIN: server } },
-});
 
 export default defineConfig({
   root: ROOT,
@@ -29,8 +23,15 @@ export default defineConfig({
     isolate: false,
     projects: [
       fullSize('explorer'),
-      onServer('nats', CACHED, 'test/nats/**/*.test.ts'),
-      onServer('nats-newest', CACHED_NEWEST, 'test/nats/faults/*.test.ts', 'test/nats/permissions.test.ts'),
+      { extends: true, test: { name: 'nats', include: ['test/nats/*.test.ts'] } },
+      {
+        extends: true,
+        test: {
+          name: 'nats-newest',
+          include: ['test/nats/{chaos,permissions,queue}.test.ts'],
+          env: { NATS_SERVER_BIN: CACHED_NEWEST },
+        },
+      },
       { extends: true, test: { name: 'chaos', include: ['test/chaos/*.test.ts'] } },
       fullSize('properties'),
       fullSize('isolated'),

@@ -133,7 +133,7 @@ function members({ stages, elapsedMs }: Census, { width, colors }: Page): string
     [...quorum.members]
       .sort((a, b) => Number(b.kind === 'scheduler') - Number(a.kind === 'scheduler'))
       .map(({ id, state }) => {
-        const worker = status.workers.find((each) => id === (each.name ? `host-${each.name}` : `worker-${each.id}`));
+        const worker = status.workers.find((each) => id === `worker-${each.id}`);
         if (!worker) return [name, id, number(status.pulled), '', state];
         return [name, id, number(worker.tasks), percent(worker.busyMs, elapsedMs), state];
       }),

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { openNetwork } from '../../bench/nats/chaos/network.mjs';
+import { openNetwork } from '../../bench/chaos/nats/network.mjs';
 
 test('a machine that is cut off answers nothing, not even that a port is closed', async () => {
   const { machines, close } = await openNetwork(['here', 'there']);

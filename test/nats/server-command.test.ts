@@ -2,8 +2,8 @@ import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@nats-io/transport-node';
 import { expect, onTestFinished, test } from 'vitest';
-import { findNatsServer } from '../../scripts/nats-server.mjs';
 import { findServer } from '../../src/addons/command/server/find-server.js';
+import { findNatsServer } from '../support/nats/nats-server.mjs';
 import { ROOT, type Running, start, temporaryFolder } from '../support/programs.js';
 
 const { bin = 'nats-server' } = findNatsServer();

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { freePorts, mortally, tie } from '../../scripts/nats-server.mjs';
+import { freePorts, mortally, tie } from './nats/nats-server.mjs';
 
 export const NO_REDIS = 'no redis-server on the PATH: apt-get install redis-server';
 

@@ -1,4 +1,4 @@
-import { seeded } from '../../nats/chaos/plan.mjs';
+import { seeded } from '../nats/plan.mjs';
 
 /** Returns random choices that repeat for the same seed. */
 export function diceOf(seed) {

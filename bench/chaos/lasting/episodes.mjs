@@ -19,9 +19,6 @@ const EPISODES = {
   /** With `retry`, one sick worker of four costs no task. */
   'sick worker': spoiling('plain'),
 
-  /** The same holds for a host on which every worker is sick, new ones too. */
-  'sick host': spoiling('host'),
-
   /** Without `retry`, a trap fails only its own task. */
   async traps(site, job, dice) {
     const spoilers = new Map(spread(dice, job.count, 3).map((n, at) => [n, at === 0 ? 'trap' : dice.pick(...KNOWN)]));
@@ -44,8 +41,7 @@ const EPISODES = {
 
   /** Workers end while `setup` fails. A call that fails meanwhile names the cause. */
   async outage(site, job, dice) {
-    // Calls wait for a host as long as it takes, so one worker stays there.
-    const victims = site.kind === 'hosts' ? dice.between(1, SIZE - 1) : dice.pick(1, 3, SIZE, SIZE);
+    const victims = dice.pick(1, 3, SIZE, SIZE);
     site.beginOutage();
     for (let gone = 0; gone < victims; gone++) {
       const before = await site.lostWorkers();
@@ -110,8 +106,7 @@ const EPISODES = {
   },
 };
 
-/** The names of the episodes that a kind of site can have. */
-export const episodesOf = (kind) => Object.keys(EPISODES).filter((name) => name !== 'sick host' || kind === 'hosts');
+export const EPISODE_NAMES = Object.keys(EPISODES);
 
 /** Plays one episode with about `count` tasks, from 200, and waits until the crew is whole again. */
 export async function play(site, name, count, dice) {

@@ -32,8 +32,6 @@ const SICKNESSES = {
 };
 
 let folder;
-/** If this file exists, all workers of this host are sick, new ones too. */
-let hostFlag;
 let sickness;
 
 /** Asks once for a wait, and then returns whether the task came back too early. The next worker finds the time in a file. */
@@ -53,11 +51,9 @@ function isEarly({ id, waitMs }) {
 
 function solve(task, context) {
   if (context.attempt === 1) {
-    if (task.spoils === 'host') writeFileSync(hostFlag, '');
-    else sickness ??= task.spoils;
+    sickness ??= task.spoils;
     if (task.exits) process.exit(3);
   }
-  if (hostFlag && existsSync(hostFlag)) throw new Error('sick: the whole host');
   SICKNESSES[sickness]?.(context);
   if (task.isBad) throw new Error('bad input');
   // Like an idle connection that breaks.
@@ -69,7 +65,6 @@ function solve(task, context) {
 export default exposeSolver(solve, {
   setup(data) {
     ({ folder } = data);
-    hostFlag = data.host && join(folder, `sick-${data.host}`);
     if (existsSync(join(folder, 'outage'))) throw new Error('the database is away');
   },
 });

@@ -1,5 +1,5 @@
 import { diceOf } from './dice.mjs';
-import { episodesOf, play } from './episodes.mjs';
+import { EPISODE_NAMES, play } from './episodes.mjs';
 import { openSite } from './site.mjs';
 import { check, textOf, whole } from './work.mjs';
 
@@ -9,7 +9,7 @@ const TASKS = 1_000;
 /**
  * Plays each episode once on one pool, in the order that the seed gives.
  *
- * @param {{ lasting: 'threads' | 'processes' | 'hosts', seed: number }} plan
+ * @param {{ lasting: 'threads' | 'processes', seed: number }} plan
  * @param {{ progress?: (status: object, booked: number) => void }} [options]
  */
 export async function run({ lasting: kind, seed }, { progress } = {}) {
@@ -20,7 +20,7 @@ export async function run({ lasting: kind, seed }, { progress } = {}) {
   const violations = [];
   try {
     await whole(site);
-    for (const name of dice.shuffled(episodesOf(kind)))
+    for (const name of dice.shuffled(EPISODE_NAMES))
       await play(site, name, name.startsWith('sick') ? TASKS_BESIDE_THE_SICK : TASKS, dice);
     await close(site);
   } catch (error) {

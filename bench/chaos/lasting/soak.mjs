@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { verdict } from '../report.mjs';
 import { diceOf } from './dice.mjs';
-import { episodesOf, play } from './episodes.mjs';
+import { EPISODE_NAMES, play } from './episodes.mjs';
 import { ALLOWED_GROWTH, footprint } from './footprint.mjs';
 import { close } from './run.mjs';
 import { openSite, SIZE } from './site.mjs';
@@ -38,7 +38,7 @@ export async function soak(kinds, seed, minutes) {
     const due = (minute) => Math.ceil((minute * CALLS_PER_MINUTE) / kinds.length) - site.tally.calls;
     await whole(site);
     while (elapsed() < until || due(until) > 0) {
-      if (life.next.length === 0) life.next = dice.shuffled(episodesOf(site.kind));
+      if (life.next.length === 0) life.next = dice.shuffled(EPISODE_NAMES);
       const count = Math.min(MOST_TASKS, Math.max(LEAST_TASKS, due(Math.min(until, elapsed()))));
       await play(site, life.next.pop(), count, dice).catch((error) => {
         throw new Error(`${site.kind}: ${error.message}`);

@@ -4,7 +4,7 @@ import { SIZE } from './site.mjs';
 
 /** Time without an outcome after which the pool hangs. */
 const STALL_MS = 30_000;
-/** Time for a crew to become whole. A host that falls sick again and again is set aside for up to five minutes. */
+/** Time for a crew to become whole. */
 const HEAL_MS = 330_000;
 const CALLERS = 64;
 

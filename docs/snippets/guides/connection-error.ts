@@ -1,8 +1,12 @@
-import { ConnectionError, natsPool, ServerVersionError } from 'rearguard/nats';
+import { ConnectionError, openNatsQueue, ServerVersionError } from 'rearguard/nats';
 
-natsPool({ connection: 'nats://127.0.0.1:no-port', name: 'squares', scheduler: [1, 2, 3] }).subscribe({
-  error(error) {
-    if (error instanceof ServerVersionError) console.log(`nats-server ${error.version} is too old`);
-    else if (error instanceof ConnectionError) console.log('check the option connection');
-  },
-});
+const queue = openNatsQueue<number>({ connection: 'nats://127.0.0.1:no-port', name: 'squares' });
+try {
+  await queue.add(1);
+} catch (error) {
+  if (error instanceof ServerVersionError) console.log(`nats-server ${error.version} is too old`);
+  else if (error instanceof ConnectionError) console.log('check the option connection');
+  else throw error;
+} finally {
+  await queue.close();
+}

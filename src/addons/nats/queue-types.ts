@@ -12,7 +12,12 @@ export interface QueueCodec<T> {
 
 /** Options of `openNatsQueue`. An option given as `undefined` means its default. */
 export interface NatsQueueOptions<T = unknown> {
-  /** The NATS server: an address, options for `connect`, or an open connection, which stays open. */
+  /**
+   * The NATS server:
+   * - an address, or the comma-separated addresses of a cluster. The first may include a login: `nats://user:password@…`;
+   * - options for `connect` of `@nats-io/transport-node`;
+   * - an open connection, which stays open. Set its `maxReconnectAttempts` to -1, or the client gives up after ten attempts.
+   */
   readonly connection: string | ConnectionOptions | NatsConnection;
   /** Name of the queue: up to 64 letters, digits and `-`. */
   readonly name: string;

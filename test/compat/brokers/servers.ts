@@ -4,7 +4,7 @@ import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts, mortally, tie } from '../../../scripts/nats-server.mjs';
+import { freePorts, mortally, tie } from '../../support/nats/nats-server.mjs';
 import { findPostgreSql, findRabbitMq } from './installed.mjs';
 
 export interface Server {

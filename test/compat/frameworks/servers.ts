@@ -1,7 +1,7 @@
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { freePorts } from '../../../scripts/nats-server.mjs';
+import { freePorts } from '../../support/nats/nats-server.mjs';
 import { type Running, start, temporaryFolder } from '../../support/programs.js';
 import { prepareApp } from './app-copies.mjs';
 import { NODE } from './node-for-servers.js';

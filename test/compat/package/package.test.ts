@@ -31,16 +31,13 @@ const NAMES: Record<string, readonly string[]> = {
   'rearguard/worker': ['exposeSolver', 'transfer'],
   'rearguard/testing': [],
   'rearguard/terminal': ['showProgress'],
-  'rearguard/report': ['report', 'trace', 'serveBoard'],
+  'rearguard/report': ['report', 'trace'],
   'rearguard/journal': ['fileJournal', 'readJournal', 'JournalError'],
 };
 /** What to install for the entry points that need packages of their own. */
 const OPTIONAL = [
   ['rearguard/otel', 'needs a package that is not installed: npm install @opentelemetry/api'],
-  [
-    'rearguard/nats',
-    'needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream @nats-io/kv',
-  ],
+  ['rearguard/nats', 'needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream'],
 ] as const;
 
 /** How a program loads the package, with options for Node. Jest cannot require ES modules either. */
@@ -205,16 +202,10 @@ describe('without the packages that an optional part needs', () => {
     });
   });
 
-  test('rearguard-host prints that line and exits with 2, and has a help', async () => {
-    const failure = await fail('npx', '--no-install', 'rearguard-host', '--name', 'a');
-    expect(failure).toEqual({ code: 2, stdout: '', stderr: `rearguard-host: ${OPTIONAL[1].join(' ')}\n` });
-    expect(await run('npx', '--no-install', 'rearguard-host', '--help')).toMatch(/^rearguard host --name/);
-    expect(await run('npx', '--no-install', 'rearguard-host', '--version')).toMatch(/^\d+\.\d+\.\d+/);
-  });
-
-  test('rearguard host says the same, and rearguard run works', async () => {
-    const failure = await fail('npx', '--no-install', 'rearguard', 'host');
-    expect(failure).toEqual({ code: 2, stdout: '', stderr: `rearguard host: ${OPTIONAL[1].join(' ')}\n` });
+  test('rearguard queue prints that line, and rearguard run works', async () => {
+    const failure = await fail('npx', '--no-install', 'rearguard', 'queue', 'status', 'a');
+    expect(await run('npx', '--no-install', 'rearguard', '--version')).toMatch(/^\d+\.\d+\.\d+/);
+    expect(failure).toEqual({ code: 2, stdout: '', stderr: `rearguard queue: ${OPTIONAL[1].join(' ')}\n` });
     writeFileSync(join(home, 'tasks.ndjson'), '3\n4\n');
     const args = ['run', 'solve.worker.mjs', 'tasks.ndjson', '--ordered', '--report', 'run.html'];
     expect(await run('npx', '--no-install', 'rearguard', ...args)).toBe('9\n16');

@@ -1,7 +1,7 @@
 import { type ChildProcess, fork, type Serializable } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { afterEach } from 'vitest';
-import { mortally, tie } from '../../../scripts/nats-server.mjs';
+import { mortally, tie } from './nats-server.mjs';
 
 /** A Node process that a test starts, such as a host or a controller. It may be killed at any moment. */
 export interface NatsChild {

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll } from 'vitest';
-import { freePorts, startNatsServer } from '../../../scripts/nats-server.mjs';
+import { freePorts, startNatsServer } from './nats-server.mjs';
 import type { NatsServer } from './server.js';
 
 /** Three servers that replicate. */

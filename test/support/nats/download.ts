@@ -1,13 +1,13 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
+import { dirname } from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { ROOT } from '../tiers.js';
+import { CACHED_NEWEST, findNatsServer, versionOf } from './nats-server.mjs';
 
-/** A global setup. It downloads the servers that are missing, or fails and says how to get them. */
-export default function setup(project: TestProject): void {
-  if (!project.name.startsWith('nats')) return;
-  const { status, stderr } = spawnSync(process.execPath, ['scripts/get-nats-server.mjs'], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
-  if (status !== 0) throw Object.assign(new Error(stderr), { stack: stderr });
+const download = (...args: string[]) => execFileSync('sh', ['scripts/get-nats-server.sh', ...args], { cwd: ROOT });
+
+/** Global setup: downloads the project's nats-server if it is missing. */
+export default function setup({ name }: TestProject): void {
+  if (name === 'nats' && !findNatsServer().bin) download();
+  if (name === 'nats-newest' && !versionOf(CACHED_NEWEST)) download('sid', dirname(CACHED_NEWEST));
 }

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { findNatsServer, freePorts, mortally, tie } from '../../../scripts/nats-server.mjs';
 import { ROOT } from '../programs.js';
+import { findNatsServer, freePorts, mortally, tie } from './nats-server.mjs';
 
 export const GUIDE_FILES: string = join(ROOT, 'docs/snippets/servers');
 

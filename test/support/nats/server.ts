@@ -1,5 +1,5 @@
 import { afterAll, beforeAll } from 'vitest';
-import { startNatsServer } from '../../../scripts/nats-server.mjs';
+import { startNatsServer } from './nats-server.mjs';
 
 /** A NATS server for tests: on 127.0.0.1, on a free port, with a fresh folder. */
 export type NatsServer = Awaited<ReturnType<typeof startNatsServer>>;

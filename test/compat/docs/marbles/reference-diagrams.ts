@@ -1,8 +1,7 @@
 // The diagrams that only doc comments show.
 import { join } from 'node:path';
 import { drainOnSignals, fromThread, openPool, solveWith, workerPool } from 'rearguard';
-import { natsPool, serveWorkers } from 'rearguard/nats';
-import { inlineBatchWorker, inlineNats, inlineWorker } from 'rearguard/testing';
+import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
 import { Pool, spawn, type Worker } from 'rearguard/threads';
 import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
 import { concat, delay, type Observable, throwError } from 'rxjs';
@@ -10,10 +9,9 @@ import { onTestFinished } from 'vitest';
 import { journalOn } from '../../../../src/addons/journal/file-journal.js';
 import { DISK } from '../../../../src/addons/journal/journal-file.js';
 import { folder } from '../../../support/journaled.js';
-import { Film, FRAME_MS, letters, pulled } from './film.js';
+import { type Film, FRAME_MS, letters, pulled } from './film.js';
 
 const ONE = { size: 1, batch: 1 };
-const SECOND = 1_000;
 
 const at = (frame: number, act: () => unknown, frameMs = FRAME_MS): void => void setTimeout(act, frame * frameMs);
 
@@ -243,30 +241,5 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const result = film.marbles('results');
     tasks$.subscribe((task) => void pool.run(task).then(result, () => rejected(task)));
     return film.develop('maxQueue 1: c finds no place', 20);
-  },
-
-  'lost-host': () => {
-    const film = new Film(SECOND);
-    const connection = inlineNats();
-    const scheduler = pulled('abc', film.marbles('scheduler'));
-    for (const host of ['ada', 'bob']) {
-      const worker = inlineWorker(solverIn(film, `host ${host}`, 4, SECOND));
-      serveWorkers({ connection, name: 'letters', host, worker, size: 1 });
-    }
-    watch(film.show('results', natsPool({ connection, name: 'letters', scheduler, ackWait: 8 * SECOND })));
-    at(2, () => connection.host('bob').kill(), SECOND);
-    return film.develop('bob dies: after ackWait, ada gets its task', 24);
-  },
-
-  'take-over': () => {
-    const film = new Film(SECOND);
-    const connection = inlineNats();
-    const where = { connection, name: 'letters' };
-    serveWorkers({ ...where, worker: inlineWorker(solverIn(film, 'host', 4, SECOND)), size: 1 });
-    for (const label of ['controller 1', 'controller 2']) {
-      watch(film.show(label, natsPool({ ...where, scheduler: [...'abcd'] })));
-    }
-    at(5, () => connection.controller(0).cutOff(6 * SECOND), SECOND);
-    return film.develop('Controller 1 is cut off, and 2 takes over', 30);
   },
 };

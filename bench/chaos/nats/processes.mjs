@@ -1,0 +1,37 @@
+// The processes of a seed. Each has a file for what it prints, and it is noted how each ends.
+import { fork } from 'node:child_process';
+import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { mortally, tie } from '../../../test/support/nats/nats-server.mjs';
+
+/** A process sends `'ready'`, and `{ complete }` or `{ failed }` before it ends by itself: that is what it has `said`. */
+export function startProcess(file, machine, settings) {
+  const { name, folder } = settings;
+  const [execPath, ...execArgv] = [...machine.prefix, ...mortally(), process.execPath];
+  const output = openSync(join(folder, `${name}.log`), 'a');
+  const child = fork(new URL(file, import.meta.url), [JSON.stringify(settings)], {
+    execPath,
+    execArgv,
+    stdio: ['ignore', output, output, 'ipc'],
+  });
+  closeSync(output);
+  tie(child);
+  const self = { ...settings, machine, isKilled: false, said: undefined, ended: undefined };
+  const gone = new Promise((resolve) =>
+    child.once('close', (code, signal) => {
+      self.ended = signal ?? `code ${code}`;
+      resolve();
+    }),
+  );
+  child.on('message', (message) => {
+    if (message !== 'ready') self.said = message;
+  });
+  return Object.assign(self, {
+    ready: Promise.race([gone, new Promise((resolve) => child.once('message', resolve))]),
+    kill() {
+      self.isKilled ||= self.ended === undefined;
+      child.kill('SIGKILL');
+      return gone;
+    },
+  });
+}

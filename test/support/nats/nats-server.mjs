@@ -1,0 +1,201 @@
+// Finds and runs a nats-server for the tests and the chaos run.
+import { execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+
+/** Older servers lose tasks: see docs/addons/many-machines.md. */
+export const LEAST_VERSION = '2.10.27';
+
+/** The paths to which `npm run nats:server` downloads the oldest and the newest server. git ignores them. */
+const CACHE = fileURLToPath(new URL('../../../.cache/nats-server', import.meta.url));
+const CACHED = join(CACHE, 'nats-server');
+export const CACHED_NEWEST = join(CACHE, 'newest', 'nats-server');
+
+export const NO_SERVER = `there is no nats-server ≥ ${LEAST_VERSION}: npm run nats:server`;
+
+const START_MS = 20_000;
+
+/**
+ * Looks for a server in this order: `NATS_SERVER_BIN`, `nats-server` on the PATH or in /usr/sbin, the download of `npm run nats:server`.
+ * @returns {{ bin: string | undefined, version: string | undefined, passedOver: string[] }}
+ */
+export function findNatsServer(env = process.env) {
+  const passedOver = [];
+  const good = (bin, where) => {
+    const version = versionOf(bin);
+    if (version !== undefined && !isOlder(version, LEAST_VERSION)) return { bin, version, passedOver };
+    passedOver.push(`${where}: ${version ?? 'does not start'}`);
+    return undefined;
+  };
+  const named = env.NATS_SERVER_BIN ? good(env.NATS_SERVER_BIN, `NATS_SERVER_BIN=${env.NATS_SERVER_BIN}`) : undefined;
+  if (named) return named;
+  for (const folder of [...(env.PATH ?? '').split(delimiter), '/usr/sbin']) {
+    const bin = join(folder, process.platform === 'win32' ? 'nats-server.exe' : 'nats-server');
+    const found = existsSync(bin) ? good(bin, bin) : undefined;
+    if (found) return found;
+  }
+  const cached = existsSync(CACHED) ? good(CACHED, CACHED) : undefined;
+  return cached ?? { bin: undefined, version: undefined, passedOver };
+}
+
+/** @returns {string | undefined} */
+export function versionOf(bin) {
+  try {
+    return /v?(\d+\.\d+\.\d+)/.exec(execFileSync(bin, ['--version'], { encoding: 'utf8' }))?.[1];
+  } catch {
+    return undefined;
+  }
+}
+
+export function isOlder(version, than) {
+  const [a, b] = [version, than].map((text) => text.split('.').map(Number));
+  const at = a.findIndex((part, index) => part !== b[index]);
+  return at >= 0 && a[at] < b[at];
+}
+
+/** Ports that were free a moment ago. */
+export async function freePorts(count) {
+  const held = await Promise.all(
+    Array.from(
+      { length: count },
+      () =>
+        new Promise((resolve) =>
+          createServer().listen(0, '127.0.0.1', function () {
+            resolve(this);
+          }),
+        ),
+    ),
+  );
+  const ports = held.map((server) => server.address().port);
+  await Promise.all(held.map((server) => new Promise((resolve) => server.close(resolve))));
+  return ports;
+}
+
+/**
+ * Returns the command prefix that makes a child die with this process, even if no exit handler runs. It is empty if the system has no `setpriv`.
+ * @returns {string[]}
+ */
+export function mortally() {
+  const bound = process.platform === 'linux' && existsSync('/usr/bin/setpriv');
+  return bound ? ['/usr/bin/setpriv', '--pdeathsig', 'KILL', '--'] : [];
+}
+
+const children = new Set();
+let listens = false;
+
+/** Kills a child when this process ends. */
+export function tie(child) {
+  children.add(child);
+  child.once('exit', () => children.delete(child));
+  if (listens) return;
+  listens = true;
+  process.once('exit', () => {
+    for (const one of children) one.kill('SIGKILL');
+  });
+}
+
+/**
+ * Starts a server on `host` with JetStream in a folder of its own. `config` is added to the configuration of the server, and `prefix` is put before its command.
+ * After `kill` or `stop`, `start` uses the same port and folder again. `close` stops the server and removes the folder.
+ * @param {{ bin?: string, host?: string, prefix?: string[], port?: number, monitorPort?: number, config?: string, jetstream?: string }} options
+ */
+export async function startNatsServer({
+  bin,
+  host = '127.0.0.1',
+  prefix = [],
+  port = -1,
+  monitorPort = -1,
+  config = '',
+  jetstream = '',
+} = {}) {
+  const binary = bin ?? findNatsServer().bin;
+  if (binary === undefined) throw new Error(NO_SERVER);
+  const folder = mkdtempSync(join(tmpdir(), 'rearguard-nats-'));
+  const server = {
+    folder,
+    port,
+    monitorPort,
+    /** @type {string[]} the lines that the server has logged */
+    log: [],
+    /** @type {import('node:child_process').ChildProcess | undefined} */
+    child: undefined,
+    get url() {
+      return `nats://${host}:${server.port}`;
+    },
+    get monitor() {
+      return `http://${host}:${server.monitorPort}`;
+    },
+    /** @returns {Promise<void>} */
+    async start() {
+      if (server.child) throw new Error(`the nats-server on port ${server.port} runs already`);
+      const file = join(folder, 'server.conf');
+      writeFileSync(
+        file,
+        `host: ${host}\nport: ${server.port}\nhttp: "${host}:${server.monitorPort}"\n` +
+          `jetstream { store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
+      );
+      const [command, ...args] = [...prefix, ...mortally(), binary, '--config', file];
+      const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+      tie(child);
+      server.child = child;
+      child.once('exit', () => {
+        if (server.child === child) server.child = undefined;
+      });
+      await ready(child, server);
+    },
+    /** Kills the server with SIGKILL: it flushes nothing and does not notify its clients. */
+    kill: () => end('SIGKILL'),
+    /** Stops the server with SIGTERM, as an operator does. */
+    stop: () => end('SIGTERM'),
+    async close() {
+      await end('SIGKILL');
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+  const end = async (signal) => {
+    const { child } = server;
+    if (!child) return;
+    const gone = new Promise((resolve) => child.once('exit', resolve));
+    child.kill(signal);
+    await gone;
+  };
+  try {
+    await server.start();
+  } catch (error) {
+    await server.close();
+    throw error;
+  }
+  return server;
+}
+
+/** Resolves when the server is ready for clients, and reads the ports that it has chosen from its log. */
+function ready(child, server) {
+  return new Promise((resolve, reject) => {
+    const said = [];
+    const fail = (why) => {
+      child.kill('SIGKILL');
+      reject(new Error(`nats-server ${why}:\n${said.slice(-10).join('\n')}`));
+    };
+    const timer = setTimeout(fail, START_MS, `was not ready within ${START_MS / 1000} s`);
+    child.once('error', (error) => fail(error.message));
+    child.once('close', (code, signal) => {
+      clearTimeout(timer);
+      fail(`ended with ${signal ?? code} at its start`);
+    });
+    createInterface({ input: child.stderr }).on('line', (line) => {
+      said.push(line);
+      server.log.push(line);
+      const [, client] = /client connections on [\d.]+:(\d+)/.exec(line) ?? [];
+      if (client) server.port = Number(client);
+      const [, monitor] = /http monitor on [\d.]+:(\d+)/.exec(line) ?? [];
+      if (monitor) server.monitorPort = Number(monitor);
+      if (!line.includes('Server is ready')) return;
+      clearTimeout(timer);
+      resolve();
+    });
+  });
+}
