@@ -71,10 +71,6 @@ module.exports = {
       path: '^src/platform/[^/]+/(node|browser)-(main|worker)\\.ts$',
       dependencyTypesNot: ['aliased', 'type-only'],
     }),
-    forbid('use-inline-alias', outside(folders('crew/link/inline'), EXTENSION), {
-      path: folders('crew/link/inline'),
-      dependencyTypesNot: ['aliased', 'type-only'],
-    }),
   ],
   options: {
     tsPreCompilationDeps: 'specify',

@@ -32,7 +32,6 @@ export {
   TeardownError,
   WorkerLostError,
 } from './base/errors/error-classes.js';
-export type { QueuedTask, QueuePolicy } from './base/queue-policy.js';
 export type { Serializer } from './base/serialization/serializer.js';
 export { drainOnSignals } from './pool/api/drain-on-signals.js';
 export { mapAsync } from './pool/api/map-async.js';

@@ -6,8 +6,7 @@
  */
 
 export { type Instrumentable, type InstrumentOptions, instrument } from './addons/monitor/otel/instrument.js';
-export { traced, tracedBatch } from './addons/monitor/otel/traced.js';
-export type { BatchContext, SolveBatch } from './base/contract/batch-solver.js';
+export { traced } from './addons/monitor/otel/traced.js';
 export type {
   HostDetails,
   Percentiles,

@@ -5,8 +5,7 @@
  * @group Reference
  */
 
-export { type InlineWorkerOptions, inlineBatchWorker, inlineWorker } from './addons/testing/inline-worker.js';
-export type { BatchContext, BatchSolverModule, SolveBatch } from './base/contract/batch-solver.js';
+export { type InlineWorkerOptions, inlineWorker } from './addons/testing/inline-worker.js';
 export type { LinkFault } from './base/contract/link-fault.js';
 export type { Solvers, SolversModule } from './base/contract/named-solvers.js';
 export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './base/contract/solver.js';

@@ -5,13 +5,11 @@
  * @group Reference
  */
 
-export type { BatchContext, BatchSolverModule, SolveBatch } from './base/contract/batch-solver.js';
 export type { Solvers, SolversModule } from './base/contract/named-solvers.js';
 export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './base/contract/solver.js';
 export type { MakeTasks, SchedulerModule } from './base/contract/thread-scheduler.js';
 export type { TransferList } from './base/contract/transfer-list.js';
 export type { Serializer } from './base/serialization/serializer.js';
-export { exposeBatchSolver } from './worker/expose/expose-batch-solver.js';
 export { exposeScheduler } from './worker/expose/expose-scheduler.js';
 export { exposeSolver } from './worker/expose/expose-solver.js';
 export { exposeSolvers } from './worker/expose/expose-solvers.js';

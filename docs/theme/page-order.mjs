@@ -40,7 +40,6 @@ export const GROUPS = {
   ],
   'Add-ons': [
     'addons/keys.md',
-    'addons/windows.md',
     'addons/long-jobs.md',
     'addons/command-line.md',
     'addons/monitoring.md',

@@ -9,7 +9,6 @@ export const USES = {
   'Write workers': [
     'exposeSolver',
     'exposeSolvers',
-    'exposeBatchSolver',
     'transfer',
     'RetryAfterError',
     'TaskContext',
@@ -25,7 +24,7 @@ export const USES = {
     'Scheduler',
     'PausableObservable',
   ],
-  Options: ['PoolOptions', 'SolveOptions', 'TaskOptions', 'Retry', 'Recycle', 'Overflow', 'QueuePolicy'],
+  Options: ['PoolOptions', 'SolveOptions', 'TaskOptions', 'Retry', 'Recycle', 'Overflow'],
   'Handle failures': [
     'Outcome',
     'DeadLetter',
@@ -53,9 +52,9 @@ export const OPTION_TOPICS = {
   'Tasks and workers': ['scheduler', 'worker', 'solver', 'spread', 'size', 'concurrency', 'setupData', 'signal'],
   'Many machines': ['connection', 'ackWait', 'replicas'],
   Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress', 'total'],
-  Failures: ['retry', 'timeout', 'grace', 'deadLetters', 'maxAttempts', 'rerun', 'journal'],
+  Failures: ['retry', 'timeout', 'grace', 'deadLetters', 'maxAttempts', 'rerun', 'journal', 'id'],
   Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes', 'overflow', 'onDropped'],
-  Scheduling: ['priority', 'rate', 'key', 'perKey', 'id', 'affinity', 'patience', 'window', 'policies'],
+  Scheduling: ['priority', 'rate', 'key', 'perKey'],
   Messages: ['payload', 'transferTask', 'batch', 'serializer', 'checkClones'],
   'Threads and processes': ['isolation', 'name', 'logs', 'env', 'execArgv', 'cwd', 'resourceLimits'],
   'Starting and stopping': [

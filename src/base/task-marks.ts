@@ -13,8 +13,6 @@ export const LEVEL_MS = 1000;
 export interface MarkOptions<T> {
   readonly key?: ((task: T) => unknown) | undefined;
   readonly priority?: ((task: T) => number) | undefined;
-  readonly affinity?: ((task: T) => unknown) | undefined;
-  readonly id?: ((task: T) => string) | undefined;
   readonly timeout?: ((task: T) => number | undefined) | undefined;
   readonly transferTask?: ((task: T) => TransferList) | undefined;
 }
@@ -22,24 +20,20 @@ export interface MarkOptions<T> {
 /**
  * Returns the function that reads the marks of each task; undefined if none of the options is set.
  *
- * That function throws what the options throw, and an OptionError if `priority` returns no finite number, `id`
- * no string or `transferTask` no array.
+ * That function throws what the options throw, and an OptionError if `priority` returns no finite number or
+ * `transferTask` no array.
  */
 export function markTasks<T>({
   key,
   priority,
-  affinity,
-  id,
   timeout,
   transferTask,
 }: MarkOptions<T>): ((tasks: readonly T[]) => Marks[]) | undefined {
-  if (!key && !priority && !affinity && !id && !timeout && !transferTask) return undefined;
+  if (!key && !priority && !timeout && !transferTask) return undefined;
   return (tasks) =>
     tasks.map((task) => ({
       key: key ? key(task) : NO_KEY,
       priority: priority ? finite(priority(task)) : 0,
-      affinity: affinity?.(task),
-      id: id && text(id(task)),
       timeout: timeout?.(task),
       transfer: transferTask && list(transferTask(task)),
     }));
@@ -48,11 +42,6 @@ export function markTasks<T>({
 function list(transfer: TransferList): TransferList {
   if (Array.isArray(transfer)) return transfer;
   throw new OptionError('transferTask', transfer, `transferTask must return an array: got ${describeValue(transfer)}`);
-}
-
-function text(id: string): string {
-  if (typeof id === 'string') return id;
-  throw new OptionError('id', id, `id must return a string: got ${describeValue(id)}`);
 }
 
 function finite(priority: number): number {

@@ -25,11 +25,6 @@ export interface WorkerLifecycleEvents {
   aged(worker: SupervisedWorker): void;
 }
 
-/** A time in which one more worker than before has been idle. It need not be the same worker all the time. */
-interface IdleSpell {
-  worker: SupervisedWorker;
-}
-
 /**
  * Moves workers from state to state (`starting → idle ⇄ busy → stopping → stopped`), reports each change, and manages
  * their timers.
@@ -37,9 +32,6 @@ interface IdleSpell {
 export class WorkerLifecycle {
   private readonly config: WorkerLifecycleConfig;
   private readonly events: WorkerLifecycleEvents;
-  /** One for each worker that is idle, the oldest first. */
-  private readonly spells: IdleSpell[] = [];
-  private readonly spellOf = new Map<SupervisedWorker, IdleSpell>();
 
   constructor(config: WorkerLifecycleConfig, events: WorkerLifecycleEvents) {
     this.config = config;
@@ -104,37 +96,13 @@ export class WorkerLifecycle {
   watchIdle(worker: SupervisedWorker): void {
     const { background } = this.config;
     const idleTimeout = this.config.idleTimeout();
-    if (worker.state === 'busy') this.passOnSpell(worker);
     worker.idleTimer?.();
     worker.idleTimer = undefined;
     worker.idledOut = false;
     if (worker.phase !== 'ready' || worker.state !== 'idle' || idleTimeout === Number.POSITIVE_INFINITY) return;
-    const spell = { worker };
-    const cancel = background(() => {
-      spell.worker.idledOut = true;
-      this.events.overdue(spell.worker);
+    worker.idleTimer = background(() => {
+      worker.idledOut = true;
+      this.events.overdue(worker);
     }, idleTimeout);
-    this.spells.push(spell);
-    this.spellOf.set(worker, spell);
-    worker.idleTimer = () => {
-      cancel();
-      this.spells.splice(this.spells.lastIndexOf(spell), 1);
-      this.spellOf.delete(spell.worker);
-    };
-  }
-
-  /**
-   * Lets a worker that gets a task trade its spell for the newest one, which then ends. So a crew shrinks even if its few
-   * tasks go to each worker in turn, as they do with `affinity`.
-   */
-  private passOnSpell(worker: SupervisedWorker): void {
-    const own = this.spellOf.get(worker);
-    const newest = this.spells.at(-1);
-    if (!own || !newest || own === newest) return;
-    const heir = newest.worker;
-    [own.worker, newest.worker] = [heir, worker];
-    [heir.idleTimer, worker.idleTimer] = [worker.idleTimer, heir.idleTimer];
-    heir.idledOut = worker.idledOut;
-    this.spellOf.set(heir, own);
   }
 }

@@ -1,30 +1,25 @@
 import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
-import { isThenable } from '../base/interop/is-thenable.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
 import type { CloneCheck } from '../base/serialization/clone-warning.js';
-import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
+import { estimateBytes } from '../base/serialization/estimate-bytes.js';
 import { encodeToKeep } from '../base/serialization/pack-values.js';
 import { decodeWith, encodeWith } from '../base/serialization/serializer.js';
-import { decodeError } from '../base/wire/decode-error.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { Revoked } from '../base/wire/task-claims.js';
-import type { EncodedError, OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
+import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
 import type { Loss } from '../crew/link/link.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer, decodeValues } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
 import { HeldWorkers } from './held-workers.js';
-import { type Loaded, LoadingPolicies } from './loading-policies.js';
 import type { Command, PlanEvent, PlanNote } from './plan/model/events-and-commands.js';
 import { leasesByTag, taskOf } from './plan/model/leases.js';
 import { isLimitedByBytes } from './plan/model/look-ahead.js';
 import type { FeedConfig, PlanConfig, PlanView } from './plan/model/plan-state.js';
 import { hasAbandoned, hasLeases, isQuiet } from './plan/model/running-totals.js';
 import { Planner } from './plan/planner.js';
-import { leasesJoinedTo, windowRetries } from './plan/policies/joint-leases.js';
-import type { Policy, PolicyNote } from './plan/policies/policy.js';
 import { RetryTimers } from './retry-timers.js';
 import { taskError } from './task-errors.js';
 import { TaskSender, type TaskSenderConfig } from './task-sender.js';
@@ -45,8 +40,6 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   warn?(message: string): void;
   readonly serializer?: PoolSerializer | undefined;
   readonly checkClones?: CloneCheck | undefined;
-  /** Called if a policy cannot go on, or cannot be loaded. It must cancel all feeds. */
-  failed?(error: unknown): void;
   /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
   changed(): void;
 }
@@ -61,7 +54,6 @@ export class Dispatcher {
   private readonly feeds = new Map<number, FeedPorts>();
   private events: PlanEvent[] = [];
   private busy = false;
-  private loading: LoadingPolicies | undefined;
   private readonly held = new HeldWorkers();
   /** The user was told that the pool is held, and a worker still is. */
   private hasWarned = false;
@@ -99,17 +91,12 @@ export class Dispatcher {
 
   /** True if no event is pending, every task has its outcome and no source can deliver more. */
   get isQuiet(): boolean {
-    return this.events.length === 0 && (this.loading?.isEmpty ?? true) && isQuiet(this.state);
+    return this.events.length === 0 && isQuiet(this.state);
   }
 
   /** True if a worker still holds an abandoned lease, for example that of a cancelled task. */
   get hasAbandoned(): boolean {
     return hasAbandoned(this.state);
-  }
-
-  /** True while new feeds and calls wait for a policy. */
-  get isLoading(): boolean {
-    return this.loading !== undefined;
   }
 
   /** True if a worker holds a task. */
@@ -129,28 +116,18 @@ export class Dispatcher {
     if (ports.check) this.rules.refusal ??= this.refusal.bind(this);
     this.config.watch?.opened(config);
     this.apply({ type: 'feed-opened', feed: config });
-    // The stream takes its first tasks as it would with its policies, so that a drain or an overflow is no different.
-    if (this.loading && config.maxUnsettled > 0) ports.source.request(config.maxUnsettled);
   }
 
   /**
    * Processes an event. Events that arise while commands are executed are queued, and processed together afterwards.
    */
   apply(event: PlanEvent): void {
-    if (this.loading) this.events = this.events.concat(this.loading.admit(event, this.state));
-    else this.events.push(event);
+    this.events.push(event);
     this.flush();
   }
 
-  /** Adds a policy. Until one that is being loaded is there, new feeds and calls wait. */
-  addPolicy(policy: Policy | PromiseLike<Policy>): void {
-    if (!this.loading && !isThenable(policy)) return this.record({ type: 'policy-added', policy });
-    this.loading ??= new LoadingPolicies((loaded) => this.endLoading(loaded));
-    this.loading.add(policy);
-  }
-
   /** Processes an event that calls for no decision, at once. */
-  record(note: PlanNote | PolicyNote): void {
+  record(note: PlanNote): void {
     this.planner.record(note);
   }
 
@@ -166,28 +143,6 @@ export class Dispatcher {
     this.flush();
   }
 
-  private endLoading(loaded: Loaded): void {
-    const loading = this.loading as LoadingPolicies;
-    this.loading = undefined;
-    this.together(() => {
-      if ('error' in loaded) {
-        // The tasks that have waited are cancelled in the plan that queues them.
-        this.events = this.events.concat(loading.rounds().flat());
-        return this.config.failed?.(loaded.error);
-      }
-      for (const policy of loaded.policies) this.addPolicy(policy);
-      // The plan does not know of the credits that new streams were given.
-      for (const [id, { source }] of this.feeds) if (!this.state.feeds.has(id)) source.revokeCredits?.();
-      // New events wait behind this one, until all earlier ones are processed.
-      this.apply({ type: 'woken' });
-      for (const events of loading.rounds()) this.planAndCarryOut(events);
-    });
-  }
-
-  private planAndCarryOut(events: readonly PlanEvent[]): void {
-    for (const command of this.planner.plan(this.now(), events)) this.carryOut(command);
-  }
-
   /** Processes the events that wait. */
   private flush(): void {
     if (this.busy || this.events.length === 0) return;
@@ -196,7 +151,7 @@ export class Dispatcher {
       while (this.events.length > 0) {
         const { events } = this;
         this.events = [];
-        this.planAndCarryOut(events);
+        for (const command of this.planner.plan(this.now(), events)) this.carryOut(command);
       }
     } finally {
       this.busy = false;
@@ -234,12 +189,9 @@ export class Dispatcher {
     }
     const known = this.state.feeds.get(feed);
     // A source that meets a large task delivers at once, so the last task counts.
-    const taskBytes =
-      known?.byteLimit || (!known && this.loading) ? (ports?.sizeOf ?? estimateBytes)(values.at(-1)) : 0;
+    const taskBytes = known?.byteLimit ? (ports?.sizeOf ?? estimateBytes)(values.at(-1)) : 0;
     // The credits of the source were meant for smaller tasks.
-    const hasGrown = known
-      ? taskBytes > known.taskBytes && isLimitedByBytes(known, taskBytes)
-      : taskBytes > SMALL_TASK_BYTES;
+    const hasGrown = known && taskBytes > known.taskBytes && isLimitedByBytes(known, taskBytes);
     const revoked = hasGrown ? ports?.source.revokeCredits?.() : undefined;
     this.apply({
       type: 'pulled',
@@ -258,26 +210,12 @@ export class Dispatcher {
     });
   }
 
-  /** Returns true if the task of a cancelled call goes on, because its duplicates wait for it. */
-  spares(feed: FeedId, index: number, reason: unknown): boolean {
-    const tasks = this.planner.spared(feed, index);
-    for (const task of tasks) this.apply({ type: 'leader-spared', task, reason });
-    return tasks.length > 0;
-  }
-
   answered(worker: WorkerId, frame: OutcomesFrame): void {
     const ledger = this.state.workers.get(worker);
-    if (frame.isFailedWindow) {
-      const first = frame.leases as LeaseId;
-      const thrown = decodeError(frame.values[0] as EncodedError);
-      const retries = windowRetries(this, worker, first, thrown);
-      if (retries.size > 0) this.config.watch?.windowRetried(worker, [...retries.keys()], thrown);
-      this.apply({ type: 'window-failed', worker, first, ranMs: frame.ranMs, retries });
-    } else if (ledger) {
-      const decoded = this.serializer ? decodeValues(frame, this.serializer) : frame;
-      const host = decoded.failed && this.config.watch?.hostOf?.(worker);
-      this.apply(decodeAnswer(ledger, decoded, this.rules, this.now(), host));
-    }
+    if (!ledger) return;
+    const decoded = this.serializer ? decodeValues(frame, this.serializer) : frame;
+    const host = decoded.failed && this.config.watch?.hostOf?.(worker);
+    this.apply(decodeAnswer(ledger, decoded, this.rules, this.now(), host));
   }
 
   /** Delivers partial results. They do not settle their tasks, unless the serializer or the sink refuses one. */
@@ -336,17 +274,15 @@ export class Dispatcher {
     }
   }
 
-  /** Passes on what a task or a window reports, unless its attempt was given up. */
+  /** Passes on what a task reports, unless its attempt was given up. */
   progress(worker: WorkerId, { lease, value }: ProgressFrame): void {
-    for (const each of leasesJoinedTo(this.state, worker, lease) ?? [lease]) {
-      const task = taskOf(this.state.workers.get(worker), each);
-      if (!task) continue;
-      try {
-        const report = decodeWith(this.serializer, value);
-        this.callUserRule(task, (ports) => ports.progress?.(task, report));
-      } catch (cause) {
-        return this.failRunning(worker, each, task, taskError(task, cause));
-      }
+    const task = taskOf(this.state.workers.get(worker), lease);
+    if (!task) return;
+    try {
+      const report = decodeWith(this.serializer, value);
+      this.callUserRule(task, (ports) => ports.progress?.(task, report));
+    } catch (cause) {
+      this.failRunning(worker, lease, task, taskError(task, cause));
     }
   }
 
@@ -424,14 +360,8 @@ export class Dispatcher {
         return this.feeds.get(command.feed)?.fatal(command.error);
       case 'sick':
         return this.config.sick?.(command.worker, command.error);
-      case 'fail-pool':
-        return this.config.failed?.(command.error);
       case 'cancel':
         return this.feeds.get(command.feed)?.cancel(command.tasks, command.reason);
-      case 'cancel-leader': {
-        const { task, reason } = command;
-        return this.apply({ type: 'tasks-cancelled', feed: task.feed, indices: [task.index], reason, at: this.now() });
-      }
       case 'delay':
       case 'retry':
         return this.retries.wait(command.task, command.afterMs);

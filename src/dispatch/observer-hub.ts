@@ -61,10 +61,6 @@ export class ObserverHub {
     for (const each of this.observers) notifyObserver(each, command, at, this);
   }
 
-  windowRetried(worker: WorkerId, tasks: readonly Task[], thrown: unknown): void {
-    for (const each of this.observers) each.windowRetried?.(worker, tasks, thrown);
-  }
-
   phase(phase: Phase): void {
     for (const each of this.observers) each.phase?.(phase);
   }

@@ -30,39 +30,25 @@ export class OutlierDetector<Place> implements Observer {
   /** The places whose last outcome was a failure. */
   private readonly failing = new Map<Place, Health>();
   private minStreak = MIN_STREAK;
-  /** Tasks that were not the first of their last window. They may share its fate, so a window counts once. */
-  private readonly followers = new WeakSet<Task>();
-  private readonly hasWindows: () => boolean;
   private readonly placeOf: (worker: WorkerId) => Place | undefined;
   private readonly sick: (place: Place, error: unknown) => void;
 
-  constructor(
-    placeOf: (worker: WorkerId) => Place | undefined,
-    sick: (place: Place, error: unknown) => void,
-    hasWindows: () => boolean,
-  ) {
-    this.hasWindows = hasWindows;
+  constructor(placeOf: (worker: WorkerId) => Place | undefined, sick: (place: Place, error: unknown) => void) {
     this.placeOf = placeOf;
     this.sick = sick;
-  }
-
-  started(_: WorkerId, tasks: readonly Task[]): void {
-    if (!this.hasWindows()) return;
-    for (const task of tasks) this.followers.add(task);
-    this.followers.delete(tasks[0] as Task);
   }
 
   done(worker: WorkerId, tasks: readonly Task[]): void {
     const place = this.placeOf(worker);
     if (place === undefined) return;
-    const here = this.count(place, this.hasWindows() ? 1 : tasks.length, 0);
+    const here = this.count(place, tasks.length, 0);
     if (this.failing.size === 0) return;
     // A place that has recovered by itself points to an outage, which may be over for the others as well.
     if (here.streak.size >= MIN_STREAK) for (const each of this.failing.keys()) this.endStreak(each);
     this.endStreak(place);
     const rate = (here.failures + 1) / (here.outcomes + 2);
-    for (const { id, history, failedWindows } of tasks) {
-      if (!history && !failedWindows) continue;
+    for (const { id, history } of tasks) {
+      if (!history) continue;
       for (const [other, there] of this.failing) {
         if (!there.streak.has(id) || ++there.cleared < this.minStreak || rate ** there.cleared > BY_CHANCE) continue;
         // If it has never worked, the last replacement may not have helped, and the next is in no hurry.
@@ -73,26 +59,23 @@ export class OutlierDetector<Place> implements Observer {
     }
   }
 
-  failed(task: Task, { workerId }: FailedAttempt): void {
+  failed(_task: Task, { workerId }: FailedAttempt): void {
     const place = this.placeOf(workerId);
-    if (place !== undefined && !this.followers.has(task)) this.count(place, 1, 1);
+    if (place !== undefined) this.count(place, 1, 1);
   }
 
   retried(task: Task, last: FailedAttempt): void {
     // A solver that asks to run a task later has not failed, and the history shows that.
-    if (task.history?.at(-1) === last && !this.followers.has(task))
-      this.windowRetried(last.workerId, [task], last.error.cause ?? last.error);
-  }
-
-  windowRetried(worker: WorkerId, tasks: readonly Task[], error: unknown): void {
+    if (task.history?.at(-1) !== last) return;
+    const worker = last.workerId;
     const place = this.placeOf(worker);
     if (place === undefined) return;
     const here = this.count(place, 1, 1);
-    here.error = error;
+    here.error = last.error.cause ?? last.error;
     this.failing.set(place, here);
     // The oldest are the first to run again, but may fail everywhere. So half of the set stays, and half moves on.
     if (here.streak.size >= MEMORY) for (const each of [...here.streak].slice(MEMORY / 2)) here.streak.delete(each);
-    here.streak.add((tasks[0] as Task).id);
+    here.streak.add(task.id);
   }
 
   /** Call this when a place is gone. */

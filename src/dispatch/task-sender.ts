@@ -54,14 +54,12 @@ export class TaskSender {
     let frame = tasksFrame(first, tasks, timed, credit, watch?.carried(tasks));
     frame.solver = ports?.solver;
     try {
-      // A window may hold tasks of other streams.
-      if (ports?.payload || ledger.state.assigner || ledger.serializer)
+      if (ports?.payload || ledger.serializer)
         frame = { ...frame, values: tasks.map((task) => ledger.payloadOf(task)) };
       // A task that moves something travels alone.
       config.send(worker, frame, (tasks[0] as Task).moved);
     } catch (error) {
       if (tasks.length === 1) this.refuse(worker, frame, tasks[0] as Task, error, !!ports?.payload);
-      else if (ledger.state.assigner) ledger.apply({ type: 'window-failed', worker, first });
       // One of the tasks cannot be cloned. Send each one alone, so that only that task fails.
       else for (const [i, task] of tasks.entries()) this.send({ ...command, first: first + i, tasks: [task] }, ports);
     }
@@ -81,7 +79,7 @@ export class TaskSender {
     const { openLeases = [], firstOpenLease = 0 } = state.workers.get(worker) ?? {};
     const ahead = openLeases.slice(0, frame.first - firstOpenLease).filter(Boolean).length;
     // A queue may deliver a bad message again at once. The way through the worker lets the event loop turn.
-    if ((ahead >= state.concurrency || hasPayload) && !state.assigner) {
+    if (ahead >= state.concurrency || hasPayload) {
       this.refused.add(task);
       return this.config.send(worker, { ...frame, values: [undefined], refusal: encodeError(cause) }, undefined);
     }

@@ -7,7 +7,6 @@ import type { PlanEvent } from './plan/model/events-and-commands.js';
 import { taskOf } from './plan/model/leases.js';
 import type { PlanView } from './plan/model/plan-state.js';
 import { hasLeases } from './plan/model/running-totals.js';
-import { leasesJoinedTo, windowRetries } from './plan/policies/joint-leases.js';
 import { timeoutError } from './task-errors.js';
 import { scanTimeouts, timedWorkers } from './timeout-scan.js';
 
@@ -55,14 +54,11 @@ export class TimeoutMonitor {
   /** Fails an attempt that has exceeded its time limit. */
   expire(worker: WorkerId, lease: LeaseId, ranMs: number, at: number, host?: string): void {
     const { ledger } = this;
-    const joined = leasesJoinedTo(ledger.state, worker, lease);
-    const tasks = (joined ?? [lease]).flatMap((each) => taskOf(ledger.state.workers.get(worker), each) ?? []);
-    const [task] = tasks.sort((a, b) => (a.timeout ?? Number.MAX_VALUE) - (b.timeout ?? Number.MAX_VALUE));
+    const task = taskOf(ledger.state.workers.get(worker), lease);
     if (!task) return;
     const error = timeoutError(task);
-    const retries = joined && windowRetries(ledger, worker, lease, error);
-    const retryAfterMs = joined ? undefined : ledger.retryAfter(task, error);
-    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, retries, at, host });
+    const retryAfterMs = ledger.retryAfter(task, error);
+    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at, host });
   }
 
   /** Cancels the timer if no worker holds a task. */

@@ -1,7 +1,6 @@
 import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
 import { elapsedMs, type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
 import { ABANDONED, type Abandonment, type PlanView } from './plan/model/plan-state.js';
-import { withFirstLeases } from './plan/policies/joint-leases.js';
 
 /** What the time limits need to know of a task. */
 export type TimedTask = Pick<Task, 'timeout' | 'leasedAt'>;
@@ -17,8 +16,7 @@ export interface TimedWorker<T extends TimedTask = TimedTask> {
 
 /** Returns the workers of a plan whose time limits count. */
 export function timedWorkers(state: PlanView): TimedWorker<Task>[] {
-  const busy = [...state.workers.values()].filter(({ unanswered, isTerminating }) => unanswered > 0 && !isTerminating);
-  return busy.map((worker) => withFirstLeases(state, worker));
+  return [...state.workers.values()].filter(({ unanswered, isTerminating }) => unanswered > 0 && !isTerminating);
 }
 
 /** What a check of all time limits has found. */

@@ -1,17 +1,16 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
 export { checkHooks, checkWorker, serializerRule } from '../crew/check-worker.js';
 export { Crew, type CrewConfig, type CrewEvents, type Outage } from '../crew/crew.js';
-export { inlineLinks } from '../crew/link/inline/inline-link.js';
 export { soon } from '../crew/link/inline/simulated-channel.js';
 export type { Link, LinkEvents, Loss, OpenLink } from '../crew/link/link.js';
 export { type Failure, failureOf, lossOf, startFailure } from '../crew/link/thread/thread-failure.js';
-export { windowLinks } from '../crew/link/window-link.js';
 export { describeLoss, forcedLoss } from '../crew/restart-policy.js';
 export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
 export { DeadlineTimer } from '../dispatch/deadline-timer.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
 export { ObserverHub } from '../dispatch/observer-hub.js';
 export { OutlierDetector } from '../dispatch/outlier-detector.js';
+export type { DispatchGate, GateState } from '../dispatch/plan/model/dispatch-gate.js';
 export type { PlanEvent } from '../dispatch/plan/model/events-and-commands.js';
 export type { FeedConfig } from '../dispatch/plan/model/feed.js';
 export { serves } from '../dispatch/plan/model/lanes.js';
@@ -22,10 +21,8 @@ export type { FeedView, WorkerView } from '../dispatch/plan/model/view.js';
 export {
   ABANDONED,
   type Abandonment,
-  failuresOf,
 } from '../dispatch/plan/model/worker-ledger.js';
-export type { AssignControl, Assigner, JointLease, PlanControl, Policy } from '../dispatch/plan/policies/policy.js';
-export { RETRY_PATIENCE_MS } from '../dispatch/plan/rules/retry-elsewhere.js';
+export { RETRY_WAIT_MS } from '../dispatch/plan/rules/retry-elsewhere.js';
 export { retryAfter } from '../dispatch/retry-policy.js';
 export { taskError, timeoutError } from '../dispatch/task-errors.js';
 export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/timeout-scan.js';
@@ -35,9 +32,6 @@ export { makeSink, type ResultConsumer } from '../results/make-sink.js';
 export { orderedSink } from '../results/ordered-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { selectSolver } from '../worker/select-solver.js';
-export { windowSolver } from '../worker/window-solver.js';
-export { ADDONS, type DuplicateQueue, Duplicates, KeyPolicy } from './addons/eager-addons.js';
-export { takeAddonsFrom } from './addons/pool-addons.js';
 export { drainOnSignals } from './api/drain-on-signals.js';
 export { Pool } from './api/pool.js';
 export { workerPool } from './api/worker-pool.js';
@@ -53,11 +47,10 @@ export {
   checkTaskOptions,
   schedulerRule,
 } from './options/check-options.js';
+export { limitRules } from './options/key-option-rules.js';
 export { optionHint } from './options/option-hints.js';
 export { callRules, poolRules } from './options/pool-option-rules.js';
-export { limitRules } from './options/routing-option-rules.js';
 export { checkCombination, label, solveRules } from './options/solve-option-rules.js';
-export { checkWindowLimits, fitToWindows } from './options/window-option-rules.js';
 export type { PoolEngine } from './pool-engine.js';
 export type { Ending, FeedHandle, PoolCrew } from './pool-types.js';
 export { statusStream } from './status/status-stream.js';

@@ -1,5 +1,4 @@
 import type { SchedulerLike } from 'rxjs';
-import { inlineLinks } from '#inline';
 import {
   background,
   captureContext,
@@ -14,28 +13,20 @@ import { argumentsOf } from '../base/interop/foreign-solver.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
 import { Crew, type CrewEvents } from '../crew/crew.js';
+import { inlineLinks } from '../crew/link/inline/inline-link.js';
 import type { OpenLink } from '../crew/link/link.js';
 import { threadLinks } from '../crew/link/thread/thread-link.js';
-import { windowLinks } from '../crew/link/window-link.js';
 import type { StartTimer } from '../crew/timers.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import { refusal } from '../platform/option-rules.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
-import { checkWindowLimits } from './options/window-option-rules.js';
 
 /**
  * Returns the function that starts the workers of a pool. Each pool needs its own.
  *
- * @throws OptionError: `setupData` cannot be cloned, so no worker could receive it, or `window` contradicts another option.
+ * @throws OptionError: `setupData` cannot be cloned, so no worker could receive it.
  */
 export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
-  const open = linksTo(worker, options);
-  if (!options.window) return open;
-  checkWindowLimits(options, options.window.size);
-  return windowLinks(open);
-}
-
-function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
   const { concurrency, startTimeout, recycle, checkClones, spread, serializer } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
   const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
@@ -44,11 +35,11 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
   const linkConfig = { concurrency, setupData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
-    const { faults, links = inlineLinks } = worker;
+    const { faults } = worker;
     // A bare function has no place to name the serializer.
     const hooks = worker.isBare ? { serializer } : worker.hooks;
     const module = { ...worker, hooks, solve: spread ? spreading(worker) : worker.solve };
-    const open = links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
+    const open = inlineLinks({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
     return Object.assign(open, { logs: undefined });
   }
   const logs = openLogs?.(options.logs);
@@ -56,7 +47,7 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
   const open = threadLinks({
     ...linkConfig,
     spread,
-    patienceMs: Math.min(options.grace, options.stopTimeout),
+    abortTimeoutMs: Math.min(options.grace, options.stopTimeout),
     source: worker,
     thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
     startTimeout,
@@ -69,8 +60,8 @@ function linksTo<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions)
 }
 
 /** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
-function spreading<T, R>({ solve, isBare, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
-  if (offer || !(isBare || links))
+function spreading<T, R>({ solve, isBare, allowsSpread, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
+  if (offer || !(isBare || allowsSpread))
     throw refusal('spread', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
 }

@@ -1,28 +1,29 @@
 import { type Observable, Subject } from 'rxjs';
-import { registeredSerializer } from '#inline';
+import { loadedSerializers } from '#platform';
 import type { LogLine } from '../base/contract/log-line.js';
 import type { Observer } from '../base/contract/pool-observer.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
+import type { KeyRules } from '../base/contract/task-queue.js';
 import { RearguardError } from '../base/errors/error-classes.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
+import { registeredSerializers, threadsJsSerializer } from '../base/interop/threads-js-serializers.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import type { Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
+import { NO_KEY } from '../base/task-marks.js';
 import { type SerializerOffer, serializerMisfit } from '../base/wire/serializer-sample.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import { takesTasks } from '../quorum/pool-phase.js';
 import { Shutdown } from '../quorum/shutdown.js';
 import { stallWarning } from '../quorum/stall-warning.js';
 import type { Call, PromiseSink } from '../results/promise-sink.js';
-import type { PoolAddons } from './addons/pool-addons.js';
 import { CallLimit } from './calls/call-limit.js';
 import { CallsBySolver } from './calls/calls-by-solver.js';
 import { RUN_FEED, RunCalls } from './calls/run-calls.js';
 import { checkLimit } from './options/check-options.js';
 import { solverRefusal } from './options/check-solver-name.js';
-import { type CrewLimits, capacityOf } from './options/window-option-rules.js';
 import type { Ending, FeedHandle, FeedRequest, PoolCore } from './pool-types.js';
 import { ReuseWatch } from './reused-task-warning.js';
 import { StatusMetrics } from './status/status-metrics.js';
@@ -35,7 +36,6 @@ import { WorkerEvents, type WorkerEventsPool, type WorkerStages } from './worker
 export interface PoolStages extends WorkerStages {
   /** Creates the sink for the calls of one solver. */
   calls(): PromiseSink;
-  readonly addons: PoolAddons;
   /** The workers that were given up, but still run a native call. */
   readonly lingering: { readonly count: number } | undefined;
 }
@@ -51,16 +51,17 @@ export interface StageEvents {
 }
 
 export interface CoreConfig
-  extends Pick<FeedsConfig, 'maxUnsettled' | 'queueBytes' | 'capacity' | 'patience' | 'now' | 'after'> {
+  extends Pick<FeedsConfig, 'maxUnsettled' | 'queueBytes' | 'capacity' | 'sourceOptions' | 'now' | 'after'> {
   /** Where the workers are, unless they are in this process. */
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;
-  readonly window?: CrewLimits['window'];
   readonly serializer?: Serializer | undefined;
   readonly spread?: boolean | undefined;
   readonly outageTimeout: number;
   /** Maximum number of `run()` calls that wait. */
   readonly maxQueue: number;
+  /** Limits for `run()` calls that have a key. */
+  readonly keyRules: KeyRules;
   /** Runs `work` in a turn of its own. */
   later(work: () => void): void;
 }
@@ -90,13 +91,21 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     this.config = config;
     this.capacity = config.capacity;
     this.metrics = new StatusMetrics(config.now, config.concurrency);
-    this.cloneRules = { checkClones: config.patience.checkClones, remote: config.remote };
+    this.cloneRules = { checkClones: config.sourceOptions.checkClones, remote: config.remote };
     this.stages = assemble(this);
-    const { membership, calls, crew, dispatcher, addons } = this.stages;
-    this.calls = new CallsBySolver((solver, isRouted) => {
-      const feed = solver === undefined && !isRouted ? RUN_FEED : this.feeds.newId();
-      const reuse = config.patience.checkClones ? new ReuseWatch() : undefined;
-      return new RunCalls(dispatcher, calls(), () => config.now(), feed, solver, addons.intake?.childrenOfCall, reuse);
+    const { membership, calls, crew, dispatcher } = this.stages;
+    this.calls = new CallsBySolver((solver, isKeyed) => {
+      const feed = solver === undefined && !isKeyed ? RUN_FEED : this.feeds.newId();
+      const reuse = config.sourceOptions.checkClones ? new ReuseWatch() : undefined;
+      return new RunCalls(
+        dispatcher,
+        calls(),
+        () => config.now(),
+        feed,
+        solver,
+        isKeyed ? config.keyRules : undefined,
+        reuse,
+      );
     });
     this.callLimit = new CallLimit({
       maxQueue: config.maxQueue,
@@ -108,7 +117,6 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
       ...config,
       dispatcher,
       membership,
-      queue: (kind) => addons.queueOf(kind),
       refusal: ({ solver }) => this.refuseSolver(solver),
       finished: () => this.shutdown.begin(),
       changed: () => this.changed(),
@@ -199,11 +207,11 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
 
   setLimit(option: 'size' | 'rate', given: unknown): void {
     const { config, stages } = this;
-    const limits = checkLimit(option, given, config.window);
+    const limits = checkLimit(option, given);
     const { crew, dispatcher } = stages;
     if ('rate' in limits) return dispatcher.apply({ type: 'rate-changed', rate: limits.rate });
     if (!crew.resize) throw new RearguardError('hosts set their own size: start or stop a host instead');
-    const by = capacityOf({ ...config, ...limits }) - this.capacity;
+    const by = limits.size.max * config.concurrency - this.capacity;
     this.capacity += by;
     // Workers that are too many retire first, or the plan would give them more tasks.
     dispatcher.together(() => {
@@ -237,7 +245,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   feed(request: FeedRequest): FeedHandle {
-    return this.feeds.add(this.stages.addons.intake?.stream(request) ?? request, (handle) => {
+    return this.feeds.add(request, (handle) => {
       // The scheduler may have ended the pool while it sent its first values.
       const { cancelled, hasBegun, early } = this.shutdown;
       if (cancelled) handle.cancel(cancelled.error);
@@ -246,16 +254,14 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   call(value: unknown, call: Call): void {
-    // First, because it runs code of the user, which may close the pool.
-    const marked = this.stages.addons.intake?.call(value, call) ?? call;
     const refused =
       abortedBy(call.signal) ?? this.refusal() ?? this.refuseSolver(call.solver) ?? this.callLimit.refusal();
     if (refused) return call.reject(refused.error);
-    const isRouted = call.marks?.isRouted === true;
+    const isKeyed = call.marks !== undefined && call.marks.key !== NO_KEY;
     const label = call.label && this.stages.dispatcher.state.lanes && call.label;
-    const calls = isRouted || label ? this.calls.routedOf(call.solver, label, isRouted) : this.calls.of(call.solver);
+    const calls = isKeyed || label ? this.calls.keyedOf(call.solver, label, isKeyed) : this.calls.of(call.solver);
     this.stages.observers.called(calls.feed, calls.next);
-    calls.add(value, marked, () => this.stages.addons.queueOfCalls(isRouted));
+    calls.add(value, call);
     this.callLimit.called();
   }
 
@@ -291,12 +297,16 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   /** Learns the solvers from the first worker, and refuses the streams and calls so far that ask for another one. */
   offered(offer: SolverOffer | undefined, values: SerializerOffer): void {
     const { config, stages } = this;
-    const misfit = stages.addons.misfit(offer) ?? serializerMisfit(config.serializer, values);
+    const misfit = serializerMisfit(config.serializer, values);
     if (misfit) return this.failAll(misfit);
-    if (values.isThreadsJs) stages.dispatcher.serializer ??= registeredSerializer(config.spread);
+    if (values.isThreadsJs)
+      stages.dispatcher.serializer ??= threadsJsSerializer(
+        loadedSerializers?.() ?? registeredSerializers,
+        config.spread,
+      );
     const known = this.solverNames;
     // A host that joins later may have a newer worker file.
-    this.solverNames = [...new Set([...(known ?? []), ...(typeof offer === 'object' ? offer : [])])];
+    this.solverNames = [...new Set([...(known ?? []), ...(offer ?? [])])];
     if (known) return;
     this.feeds.cancelRefused();
     for (const calls of this.calls.all) {

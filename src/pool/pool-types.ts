@@ -9,7 +9,6 @@ import type { Inherited, KeyAndPriority, Task, WorkerId } from '../base/contract
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { PoolClosedError } from '../base/errors/error-classes.js';
 import type { Crew } from '../crew/crew.js';
-import type { FeedConfig } from '../dispatch/plan/model/feed.js';
 import type { Outlet } from '../pipeline/outlet.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import type { Call } from '../results/promise-sink.js';
@@ -46,7 +45,6 @@ export interface FeedRequest {
   readonly reader?: PullingConsumer | undefined;
   readonly resultCapacity: number;
   readonly resultBytes?: number | undefined;
-  readonly growsWithSlots?: boolean | undefined;
   /** Number of tasks that was announced for the scheduler. */
   readonly total?: number | undefined;
   readonly maxAttempts: number;
@@ -105,17 +103,6 @@ export interface PoolCrew
   sick?(worker: WorkerId, error: unknown): void;
   /** Puts hosts in the place of workers. */
   describe?(status: PoolStatus): PoolStatus;
-}
-
-/** The queue of a feed, and what policies must know to give it another. */
-export type FeedQueue = Pick<FeedConfig, 'queue' | 'queueKind'>;
-
-/** Prepares streams and calls for the policies of a pool. */
-export interface Intake {
-  stream(request: FeedRequest): FeedRequest;
-  /** Throws what an option of the pool throws, and an `OptionError` for an option of the call that does not fit. */
-  call(value: unknown, call: Call): Call;
-  readonly childrenOfCall: FeedRequest['marks'];
 }
 
 /** Controls a feed that a pool is working through. */

@@ -5,18 +5,18 @@ import type { DispatcherConfig } from '../dispatch/dispatcher.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
-import { capacityOf } from './options/window-option-rules.js';
+import { keyRulesOf } from './options/key-option-rules.js';
 import type { CoreConfig } from './pool-engine.js';
 import type { PoolCrew } from './pool-types.js';
 
 /** What the options say to the engine. `isLocal`: the workers are on this machine. */
 export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike, isLocal: boolean): CoreConfig {
   const { concurrency, queueCapacity, queueBytes, startTimeout, stopTimeout, checkClones, serializer } = options;
-  const capacity = capacityOf(options);
+  const capacity = options.size.max * concurrency;
   const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
   return {
     concurrency,
-    window: options.window,
+    keyRules: keyRulesOf(options),
     serializer,
     spread: options.spread,
     outageTimeout: options.outageTimeout,
@@ -25,7 +25,7 @@ export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike
     maxUnsettled: queueCapacity + capacity,
     maxQueue: asGiven(options).maxQueue ?? Number.POSITIVE_INFINITY,
     remote: isLocal ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine',
-    patience: { startTimeout, stopTimeout, checkClones, serializer, eventLoop },
+    sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, eventLoop },
     now: () => clock.now(),
     later: (work) => void clock.schedule(work),
     after: (ms, work) => clock.schedule(work, ms),
@@ -38,7 +38,7 @@ export function dispatcherSettings(
   clock: SchedulerLike,
   isLocal: boolean,
   crew: PoolCrew,
-): Omit<DispatcherConfig, 'failed' | 'changed'> {
+): Omit<DispatcherConfig, 'changed'> {
   return {
     ...options,
     afterTasks: options.recycle.afterTasks,

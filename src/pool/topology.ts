@@ -6,7 +6,6 @@ import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';
 import { PoolMembership } from '../quorum/pool-members.js';
 import { promiseSink } from '../results/promise-sink.js';
-import { PoolAddons } from './addons/pool-addons.js';
 import { createCrew } from './open-workers.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { PoolEngine, type StageEvents } from './pool-engine.js';
@@ -43,17 +42,14 @@ export function assemblePool(
       setHeldWorkers: (count, isStarving) =>
         crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
       sick: (worker, error) => (crew.sick ? crew.sick(worker, error) : engine.workers.sick(worker, error)),
-      failed: (error) => engine.failAll(error),
       changed: () => engine.changed(),
     });
-    // Queues: one for each stream, with the policies that its options need.
-    const addons = new PoolAddons(options, dispatcher);
     // Results of `run()` calls: their promises.
     const calls = () => promiseSink({ later: settings.later, told: () => engine.changed() });
     if (open) observers.add(engine.workers.outliers);
     open?.logs?.connect(engine.logs$, observers);
     open?.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
-    return { membership, crew, dispatcher, addons, calls, observers, lingering: open?.lingering, warn };
+    return { membership, crew, dispatcher, calls, observers, lingering: open?.lingering, warn };
   });
 }
 

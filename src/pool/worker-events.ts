@@ -43,7 +43,6 @@ export class WorkerEvents implements CrewEvents {
   readonly outliers: OutlierDetector<WorkerId> = new OutlierDetector(
     (id) => (this.pool.stages.dispatcher.state.workers.get(id)?.isRetiring === false ? id : undefined),
     (id, error) => this.sick(id, error),
-    () => this.pool.stages.dispatcher.state.assigner !== undefined,
   );
   private hasWarnedOfSick = false;
   private readonly pool: WorkerEventsPool;

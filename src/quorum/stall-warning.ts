@@ -7,7 +7,7 @@ const MARGIN_MS = 500;
 const NAMED = 5;
 
 export interface StallClock {
-  readonly patience: { readonly stopTimeout: number };
+  readonly sourceOptions: { readonly stopTimeout: number };
   now(): number;
   after(ms: number, work: () => void): Subscription;
 }
@@ -36,7 +36,7 @@ export class StallWatch {
 
   private check(): void {
     const { pool } = this;
-    const limit = pool.patience.stopTimeout + MARGIN_MS;
+    const limit = pool.sourceOptions.stopTimeout + MARGIN_MS;
     const left = this.progressAt + limit - pool.now();
     // A longer delay would overflow the timer.
     if (left > 0) this.timer = pool.after(Math.min(left, 2 ** 31 - 1), () => this.check());

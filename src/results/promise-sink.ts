@@ -8,7 +8,7 @@ export interface Call {
   reject(error: unknown): void;
   /** Name of its solver, if the workers have named solvers. */
   readonly solver?: string | undefined;
-  /** Set if the call has a key, a priority, an affinity or an id. */
+  /** Set if the call has a key or a priority. */
   readonly marks?: Marks | undefined;
   /** Milliseconds until its task is queued. */
   readonly delay?: number | undefined;
@@ -32,8 +32,6 @@ export interface Call {
 export interface PromiseSink extends ResultSink {
   /** Registers the call whose task will have this index in the feed. */
   expect(index: number, call: Call): void;
-  /** Rejects a call whose task goes on. It stays pending, and its options apply, until the task has its outcome. */
-  rejectEarly(index: number, reason: unknown): void;
   /** Passes a report on to a call. Throws what its listener throws. */
   report(index: number, value: unknown): void;
   /** Asks the retry rule of the call. If the rule throws, the call is rejected with that error. */
@@ -64,12 +62,6 @@ export function promiseSink({ later, told }: CallSinkConfig): PromiseSink {
     timed: false,
     expect(index, call) {
       calls.set(index, call);
-    },
-    rejectEarly(index, reason) {
-      const call = calls.get(index);
-      if (!call) return;
-      calls.set(index, { ...call, progress: undefined });
-      call.reject(reason);
     },
     report: (index, value) => calls.get(index)?.progress?.(value),
     retryAfter(task, thrown) {

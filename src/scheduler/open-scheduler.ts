@@ -48,7 +48,7 @@ function fromFunction<T>(
   make: (...given: never[]) => unknown,
   openerOf: (given: unknown) => OpenSource<T> | undefined,
 ): OpenSource<T> {
-  return (sink, patience, from) => {
+  return (sink, sourceOptions, from) => {
     let given: unknown;
     let open: OpenSource<T> | undefined;
     let isClosed = false;
@@ -60,7 +60,11 @@ function fromFunction<T>(
     try {
       // In `rows(pageSize = 100)` the parameter means something else.
       const position = from === undefined && make.length === 0 ? [] : [from ?? 0];
-      given = Reflect.apply(make, undefined, make.length > 1 ? [...position, patience?.stage?.stopSignal] : position);
+      given = Reflect.apply(
+        make,
+        undefined,
+        make.length > 1 ? [...position, sourceOptions?.stage?.stopSignal] : position,
+      );
       open = openerOf(given);
     } catch (error) {
       return failedSource(sink, error);
@@ -68,7 +72,7 @@ function fromFunction<T>(
     // The function itself ended the run. A scheduler that starts when it is opened is not opened; any other is opened,
     // so that it can be closed.
     if (isClosed && isPushed(given)) return EMPTY_SOURCE;
-    if (open !== undefined) return open(sink, from === undefined ? patience : withoutDrops(patience));
+    if (open !== undefined) return open(sink, from === undefined ? sourceOptions : withoutDrops(sourceOptions));
     return failedSource(
       sink,
       new SourceError(`the scheduler function must return ${WANTED}: it returned ${describeGiven(given)}`),
@@ -77,15 +81,15 @@ function fromFunction<T>(
 }
 
 /** A run that can resume makes its tasks again, so none of them is lost. */
-function withoutDrops(patience: Partial<SourceStartOptions> = {}): Partial<SourceStartOptions> {
-  const { stage: own } = patience;
+function withoutDrops(sourceOptions: Partial<SourceStartOptions> = {}): Partial<SourceStartOptions> {
+  const { stage: own } = sourceOptions;
   const stage = own && {
     outlet: own.outlet,
     takesBatches: true,
     cancel: (reason: unknown) => own.cancel(reason),
     releaseFailed: (error: unknown) => own.releaseFailed?.(error) ?? false,
   };
-  return { ...patience, stage };
+  return { ...sourceOptions, stage };
 }
 
 function opener<T>(
@@ -107,7 +111,7 @@ function opener<T>(
     case 'async iterable':
       return fromAsyncIterable(given as AsyncIterable<T>);
     case 'iterable':
-      return (sink, patience) => fromIterable(given as Iterable<T>, patience?.eventLoop)(sink, patience);
+      return (sink, sourceOptions) => fromIterable(given as Iterable<T>, sourceOptions?.eventLoop)(sink, sourceOptions);
     case undefined:
       return undefined;
   }

@@ -69,10 +69,10 @@ class BoundSource implements Source {
 
 /** Opens a source in an async context, and makes all later calls to it in the same context. */
 export function sourceInContext(open: OpenSource<unknown>, inContext: InContext): OpenSource<unknown> {
-  return (sink, patience, from) => {
+  return (sink, sourceOptions, from) => {
     let source: Source | undefined;
     inContext(() => {
-      source = open(sink, patience, from);
+      source = open(sink, sourceOptions, from);
     });
     return new BoundSource(source as Source, inContext);
   };

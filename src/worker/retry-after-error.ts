@@ -5,8 +5,7 @@ const LONGEST_MS = 2 ** 31 - 1;
 
 /**
  * Throw this in a solver to run the task again after `ms`, for example when a service answers with 429 and
- * `Retry-After`. It costs no attempt and needs no `retry`. A batch solver throws it for its whole window, or returns it
- * in place of one result. The idea is the `RateLimitError` of BullMQ.
+ * `Retry-After`. It costs no attempt and needs no `retry`. The idea is the `RateLimitError` of BullMQ.
  *
  * ```marbles
  * a asks for a rest of 6, and b waits too

@@ -95,7 +95,7 @@ export class RunningTask implements TaskContext {
 
   /** A new bound function on each access, so that it can be destructured from the context. */
   get enqueue(): (task: unknown) => void {
-    return (task) => this.addChild(this.copyChild(task));
+    return (task) => this.addChild(task);
   }
 
   /** Bound like `enqueue`. */
@@ -117,11 +117,8 @@ export class RunningTask implements TaskContext {
   }
 
   /** @throws DOMException: `DataCloneError`, if it cannot be cloned. */
-  copyChild(task: unknown): unknown {
-    return snapshot(`child[${this.children?.length ?? 0}]`, task, this.worker, this.worker.serializer);
-  }
-
-  addChild(copy: unknown): void {
+  private addChild(task: unknown): void {
+    const copy = snapshot(`child[${this.children?.length ?? 0}]`, task, this.worker, this.worker.serializer);
     if (this.settled)
       throw new Error(`enqueue() came after task ${this.taskId} was settled: its children would be lost`);
     this.children ??= [];

@@ -59,11 +59,9 @@ export class TaskRunner {
   constructor(module: SolverModule<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, onIdle: () => void) {
     const shared = welcome.leaseFile ?? (welcome.shared && new ThreadMemory(welcome.shared));
     const serializer = serializerOf(module.hooks);
-    // A batch solver decodes each task of its window.
-    const isDecoded = serializer && module.offer !== 'batch';
-    this.solve = isDecoded ? (task, context) => module.solve(decodeWith(serializer, task), context) : module.solve;
+    this.solve = serializer ? (task, context) => module.solve(decodeWith(serializer, task), context) : module.solve;
     this.isForeign = module.isForeign === true;
-    this.holdsAnswers = shared !== undefined && (welcome.patienceMs ?? 0) >= 5 * FLUSH_MS;
+    this.holdsAnswers = shared !== undefined && (welcome.abortTimeoutMs ?? 0) >= 5 * FLUSH_MS;
     this.env = env;
     this.claims = shared && new TaskClaims(shared);
     this.outbox = new Outbox(welcome, env, shared, serializer);

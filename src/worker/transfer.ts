@@ -33,7 +33,7 @@ export function unwrapTransfer(result: unknown): Wrapped | undefined {
 }
 
 /** Like `transfer`, for a value that must not be encoded again. */
-export const encoded = (value: unknown, list: TransferList): Wrapped =>
+const encoded = (value: unknown, list: TransferList): Wrapped =>
   Object.assign(withTransfer(value, list) as Wrapped, { isEncoded: true as const });
 
 /** Like `snapshot`, for a result that may be wrapped by `transfer`. What it moves is taken now. */

@@ -4,7 +4,7 @@ import { fromDemand, fromThread, OptionError, type Scheduler, WorkerLostError } 
 import { firstValueFrom, from, mergeMap, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../support/contract/constructors.js';
-import { jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
+import { jobs, range, sorted } from '../support/contract/jobs.js';
 import { all, fixture, report, until } from '../support/mission.js';
 
 const HOUR = 3_600_000;
@@ -105,17 +105,6 @@ describeContract((hire) => {
     subscription.unsubscribe();
   });
 
-  it('keeps the tasks of one affinity on one worker', async () => {
-    const crew = hire({ size: 2 });
-    const options = { affinity: ({ n }: Job) => n % 3, patience: HOUR, ordered: true };
-    const results = all(crew.mission(jobs(30, { answer: 'context', gate: 1 }), options));
-    await crew.seen('start', 2);
-    crew.openGate(1);
-    const workers = ((await results) as { workerId: number }[]).map(({ workerId }) => workerId);
-    expect(workers).toEqual(range(30).map((n) => workers[n % 3]));
-    expect(new Set(workers).size).toBe(2);
-  });
-
   it('gives each task an id of its own', async () => {
     const results = await all(
       hire().mission(jobs(20, { answer: 'context', children: jobs(1, { answer: 'context' }) })),
@@ -163,15 +152,6 @@ describeContract((hire) => {
     await until(pool$, (value) => value === '0.1');
     crew.openGate(1);
     expect(await ended).toMatchObject({ results, failure });
-  });
-
-  it('fills windows by a key, and lets a bad task fail alone', async () => {
-    const deadLetters = letterBox();
-    const options = { window: { size: 2, withinMs: HOUR, by: parity }, ordered: true, deadLetters };
-    const tasks: Job[] = [...jobs(5), { n: 6, fault: 'throw' }];
-    const results = await all(hire({ env: { KIND: 'batch' } }).mission(tasks, options));
-    expect(results).toEqual(['0 of 0,2', '1 of 1,3', '2 of 0,2', '3 of 1,3', '4 of 4']);
-    expect(deadLetters.letters).toMatchObject([{ task: { n: 6 } }]);
   });
 
   it('chooses a solver by its name', async () => {

@@ -4,7 +4,7 @@ import { from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, range, sorted } from '../support/contract/jobs.js';
-import { all, latest, until } from '../support/mission.js';
+import { all, latest } from '../support/mission.js';
 
 describeContract((hire) => {
   it('serves run, solve, map, iterate, transform and solveWith at the same time', async () => {
@@ -71,17 +71,6 @@ describeContract((hire) => {
     expect([scheduler.released, await pool.run({ n: 5 })]).toEqual([1, 5]);
   });
 
-  it('executes tasks with the same id once', async () => {
-    const crew = hire({ concurrency: 3 });
-    const pool = crew.open();
-    expect(await Promise.all(jobs(3).map((job) => pool.run(job, { id: 'same' })))).toEqual([0, 0, 0]);
-    const results = pool.map([{ n: 4, gate: 1 }, { n: 5 }], { id: () => 'same' });
-    await until(pool.status$, ({ pulled }) => pulled === 5);
-    crew.openGate(1);
-    expect(await results).toEqual([4, 4]);
-    expect(crew.all('start')).toEqual([0, 4]);
-  });
-
   it('runs the calls of a key one after the other', async () => {
     const crew = hire({ concurrency: 3 });
     const pool = crew.open();
@@ -117,11 +106,6 @@ describeContract((hire) => {
     expect(await (pool.call as { double(job: Job): Promise<number> }).double({ n: 4 })).toBe(8);
     await expect(pool.run({ n: 4 })).rejects.toThrow(OptionError);
     expect(latest(pool.status$).solvers).toMatchObject({ double: { done: 1 } });
-  });
-
-  it('puts calls into one window', async () => {
-    const pool = hire({ env: { KIND: 'batch' } }).open({ window: { size: 2, withinMs: 3_600_000 } });
-    expect(await Promise.all(jobs(2).map((job) => pool.run(job)))).toEqual(['0 of 0,1', '1 of 0,1']);
   });
 
   it('broadcasts once to each worker, also to one that starts later', async () => {

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type DeadLetter, type WorkerPoolOptions, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { afterCrash, type Evidence, NO_EVIDENCE } from '../../src/addons/journal/crashes/crash-evidence.js';
@@ -26,7 +26,7 @@ async function afterACrash(left: Partial<Evidence>, options: Options = {}) {
     lastValueFrom(
       workerPool<number, number>({
         scheduler,
-        worker: options.window ? inlineBatchWorker((tasks: number[]) => tasks.map(solve)) : inlineWorker(solve),
+        worker: inlineWorker(solve),
         size: 2,
         id: String,
         journal: fileJournal(path),
@@ -46,7 +46,6 @@ describe.each<[string, Options]>([
   ['batches', { batch: 8 }],
   ['concurrency', { concurrency: 4 }],
   ['order and keys', { ordered: true, key: (task) => task % 3 }],
-  ['windows', { window: { size: 4, withinMs: 3_600_000 } }],
 ])('after a crash, with %s', (_, options) => {
   it('a task is noted before it begins, and none is a suspect yet', async () => {
     const { learned } = await afterACrash({}, options);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { openPool, type Pool, type SolveOptions, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
@@ -18,9 +18,8 @@ const NO = new Error('no');
 const tasks = Array.from({ length: 40 }, (_, at) => at);
 const before = tasks.slice(0, BAD);
 
-const answer = (task: number): number | Error => (task === BAD ? new Error('bad') : task);
 const worker = inlineWorker((task: number) => {
-  if (task === BAD) throw answer(task);
+  if (task === BAD) throw new Error('bad');
   return task;
 });
 const throwNo = (): never => {
@@ -33,12 +32,6 @@ function open(solver: unknown = worker, options: object = { batch: 40 }): Pool<n
   onTestFinished(() => pool.close());
   return pool;
 }
-/** All tasks are one window, so one answer holds all outcomes, whatever the speed of the machine. */
-const windowed = (options?: object): Pool<number, number> =>
-  open(
-    inlineBatchWorker((window: number[]) => window.map(answer)),
-    { window: { size: 40, withinMs: 10_000 }, ...options },
-  );
 
 const subscribe: Consume = (pool, options, got) => pool.solve(tasks, options).forEach(got);
 const ways: Record<string, Consume> = {
@@ -66,7 +59,7 @@ describe.each(Object.entries(ways))('%s', (_, consume) => {
     ['processed later', { processResult: nextTurn }],
     ['processed later, several at a time, in order', { processResult: nextTurn, processConcurrency: 4, ordered: true }],
   ])('gives the results before a failed task, %s, and none after it', async (_, options) => {
-    for (const pool of [open(worker, { batch: 1 }), open(worker, { batch: 'auto' }), open(), windowed()])
+    for (const pool of [open(worker, { batch: 1 }), open(worker, { batch: 'auto' }), open()])
       expect(await seen(consume, pool, options)).toEqual([...before, ERROR]);
   });
 });
@@ -79,17 +72,17 @@ it('a mission processes the results before a failed task', async () => {
 it('map processes the results before a failed task', async () => {
   const log: number[] = [];
   const processResult = async (value: number) => log.push(await nextTurn(value));
-  await expect(windowed().map(tasks, { processResult })).rejects.toThrow(ERROR);
+  await expect(open().map(tasks, { processResult })).rejects.toThrow(ERROR);
   expect(log).toEqual(before);
 });
 
 it('dead letters, outcomes and calls keep their place among the results', async () => {
   const log: number[] = [];
   const deadLetters = { next: ({ task }: { task: number }) => log.push(task) };
-  await subscribe(windowed(), { deadLetters }, (value) => log.push(value as number));
+  await subscribe(open(), { deadLetters }, (value) => log.push(value as number));
   expect(log.splice(0)).toEqual(tasks);
-  expect((await all(windowed().outcomes(tasks))).map(({ task }) => task)).toEqual(tasks);
-  const pool = windowed();
+  expect((await all(open().outcomes(tasks))).map(({ task }) => task)).toEqual(tasks);
+  const pool = open();
   await Promise.allSettled(tasks.map((task) => pool.run(task).finally(() => log.push(task))));
   expect(log).toEqual(tasks);
 });
@@ -98,17 +91,21 @@ it.each<[string, Options]>([
   ['deadLetters', { deadLetters: { next: throwNo } }],
   ['a retry rule', { retry: { attempts: 2, when: throwNo } }],
 ])('the error of %s comes after the results before its task', async (_, options) => {
-  expect(await seen(subscribe, windowed(), { ...options, processResult: nextTurn })).toEqual([...before, 'no']);
+  expect(await seen(subscribe, open(), { ...options, processResult: nextTurn })).toEqual([...before, 'no']);
 });
 
 it('an error of processResult for an earlier result comes in place of the failure', async () => {
   const processResult = (value: number) => nextTurn(value).then(value === 2 ? throwNo : undefined);
-  expect(await seen(subscribe, windowed(), { processResult })).toEqual([0, 1, 'no']);
+  expect(await seen(subscribe, open(), { processResult })).toEqual([0, 1, 'no']);
 });
 
 it('a failure waits no longer than stopTimeout for processResult', async () => {
   const processResult = (value: number) => (value === 2 ? new Promise<number>(() => undefined) : value);
-  expect(await seen(subscribe, windowed({ stopTimeout: 200 }), { processResult })).toEqual([0, 1, ERROR]);
+  expect(await seen(subscribe, open(worker, { batch: 40, stopTimeout: 200 }), { processResult })).toEqual([
+    0,
+    1,
+    ERROR,
+  ]);
 });
 
 it.each<[number | 'always', Options]>([
@@ -118,7 +115,7 @@ it.each<[number | 'always', Options]>([
   ['always', { processResult: nextTurn, ordered: true }],
 ])('a journal (syncMs %s, %o) gives the results before a failure, and the others next time', async (syncMs, rest) => {
   const options = { ...rest, id: String, journal: fileJournal(join(folder(), 'job.journal'), { syncMs }) };
-  expect(await seen(subscribe, windowed(), options)).toEqual([...before, ERROR]);
+  expect(await seen(subscribe, open(), options)).toEqual([...before, ERROR]);
   const again = await seen(subscribe, open(inlineWorker((task: number) => task)), options);
   expect(new Set(again)).toEqual(new Set(tasks.slice(BAD)));
 });

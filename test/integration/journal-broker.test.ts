@@ -104,6 +104,21 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     await pool.close();
   });
 
+  it('holds a bounded number of redeliveries, and gives them back when it is cancelled', async () => {
+    const { pool, options } = consumer({ ordered });
+    const messages: Message[] = [];
+    function* redeliver() {
+      while (messages.length < 5_000) yield messages[messages.push(messageOf(1)) - 1] as Message;
+    }
+    pool.pause();
+    const subscription = pool.solve(redeliver(), options()).subscribe();
+    await waitUntil(() => messages.length > 1_000);
+    subscription.unsubscribe();
+    await pool.close();
+    expect(messages.length).toBeLessThanOrEqual(1_025);
+    expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
+  });
+
   it.each([1_000, 'always'] as const)('gives back what a failing disk has not stored (syncMs: %s)', async (syncMs) => {
     const { pool, run } = consumer({ ordered });
     const no = new Error('no space');
@@ -123,6 +138,18 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     await pool.close();
   });
 });
+
+it.each([1_000, 'always'] as const)(
+  'a redelivery keeps its position in an ordered stream (syncMs: %s)',
+  async (syncMs) => {
+    const acknowledged: number[] = [];
+    const { pool, run, solved } = consumer({ ordered: true, onOutcome: ({ task }) => acknowledged.push(task.n) });
+    const numbers = [1, 2, 1, 3, 2, 3, BAD, 4, BAD, 5];
+    await run(numbers.map(messageOf), { syncMs });
+    expect([acknowledged, solved]).toEqual([numbers, [...new Set(numbers)]]);
+    await pool.close();
+  },
+);
 
 it('replay emits what comes again, and retryFailed solves a failed message again', async () => {
   const { pool, run, solved } = consumer();

@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { setImmediate as turn } from 'node:timers/promises';
 import { mapAsync, openPool, type Pool, pullFrom, type SolveOptions } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
-import { inlineBatchWorker, inlineWorker, type Solve } from 'rearguard/testing';
+import { inlineWorker, type Solve } from 'rearguard/testing';
 import { bufferCount, filter, from, lastValueFrom, map, type Observable, share, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -304,12 +304,12 @@ it('a task with several results is taken with the last of them', async () => {
   await pool.close();
 });
 
-it('each result of a window counts by itself', async () => {
+it('each result of a batch counts by itself', async () => {
   const pool = openPool<number, number>(
-    inlineBatchWorker((tasks: number[]) => tasks),
+    inlineWorker((task: number) => task),
     {
       size: 1,
-      window: { size: 8 },
+      batch: 8,
     },
   );
   const { options, next } = job(undefined, { ordered: true }, pool);

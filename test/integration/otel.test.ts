@@ -7,8 +7,8 @@ import {
 } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import { openPool, type WorkerInput, workerPool } from 'rearguard';
-import { type InstrumentOptions, instrument, traced, tracedBatch } from 'rearguard/otel';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { type InstrumentOptions, instrument, traced } from 'rearguard/otel';
+import { inlineWorker } from 'rearguard/testing';
 import { take } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -190,13 +190,4 @@ it('an iterable whose next means something else is read through its iterator', a
   const { value } = await within('caller', () => all(pool.solve([0]).pipe(take(3))));
   await pool.close();
   expect(value).toEqual([1, 2]);
-});
-
-it('a window runs in the trace of its first task', async () => {
-  const solveBatch = tracedBatch((tasks: number[]) => tasks.map(() => trace.getActiveSpan()?.spanContext().traceId));
-  const pool = openPool(inlineBatchWorker(solveBatch), { size: 1, window: { size: 2, withinMs: 60_000 } });
-  instrument(pool);
-  const callers = await Promise.all([1, 2].map((n) => within(`caller ${n}`, () => pool.run(n))));
-  await pool.close();
-  expect(callers.map(({ value }) => value)).toEqual(Array(2).fill(callers[0]?.traceId));
 });

@@ -15,7 +15,7 @@ const plain = fixture('plain-module.mjs');
 const own = fixture('plain.worker.mjs');
 const RUNTIME = new URL('../../dist/node/worker.js', import.meta.url);
 /** A test would time out if it had to wait for these. */
-const PATIENT = { stopTimeout: 600_000, grace: 600_000 };
+const POLLING = { stopTimeout: 600_000, grace: 600_000 };
 
 function file(name: string, text: string): URL {
   const path = join(temporaryFolder(), name);
@@ -24,7 +24,7 @@ function file(name: string, text: string): URL {
 }
 
 function open(worker: URL, options: PoolOptions = {}) {
-  const pool = openPool<unknown, unknown>(worker, { size: 1, ...PATIENT, ...options });
+  const pool = openPool<unknown, unknown>(worker, { size: 1, ...POLLING, ...options });
   onTestFinished(() => pool.terminate().catch(() => undefined));
   return pool;
 }

@@ -14,7 +14,7 @@ import {
   workerPool,
 } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler, exposeSolver, type Solve, type SolverHooks } from 'rearguard/worker';
 import { take } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -85,22 +85,6 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     for (const { error } of letters) expect(error.cause).toMatchObject({ message: 'the fuse has blown' });
     expect(latest(pool.status$).lostWorkers).toBe(0);
   });
-});
-
-it('takes each task and each result of a window by itself', async () => {
-  const worker = inlineBatchWorker(
-    (tasks: unknown[], { report }) => {
-      if (tasks.includes('report')) report(new Fuse(1));
-      return tasks;
-    },
-    { serializer },
-  );
-  await using pool = openPool(worker, { size: 1, serializer, window: { size: 8, withinMs: 0 } });
-  const failed: unknown[] = [];
-  const tasks = [order(1), ...[0, 1, 2, 3].map((left) => new Fuse(left)), 'report', order(2)];
-  const options = { ordered: true, deadLetters: ({ task }: DeadLetter<unknown>) => failed.push(task) };
-  expect((await all(pool.solve(tasks, options))).map(centsOf)).toEqual([1, 2]);
-  expect(failed).toHaveLength(5);
 });
 
 describe('a scheduler in a thread', () => {

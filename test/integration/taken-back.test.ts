@@ -11,7 +11,7 @@ import { all, closed, type Deed, fixture, open } from '../support/mission.js';
 expectNothingLeftBehind();
 
 /** Time after which a loop on this thread gives up. A test timeout could not stop such a loop. */
-const PATIENCE_MS = 15_000;
+const TIMEOUT_MS = 15_000;
 
 it('a task is begun or taken back, never both and never neither, however two threads race for it', async () => {
   const rounds = 4_000;
@@ -25,7 +25,7 @@ it('a task is begun or taken back, never both and never neither, however two thr
   const worker = new Worker(fixture('claims.worker.mjs'));
   worker.postMessage({ shared, ready, begun, rounds, size });
   await once(worker, 'online');
-  const until = performance.now() + PATIENCE_MS;
+  const until = performance.now() + TIMEOUT_MS;
   const count = (leases: readonly number[]): void => {
     for (const lease of leases) taken[lease] = (taken[lease] as number) + 1;
   };

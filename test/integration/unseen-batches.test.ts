@@ -141,10 +141,9 @@ function programs(ways: readonly string[], canCrash: boolean): fc.Arbitrary<Prog
   );
 }
 
-const SETTINGS: [string, string, PoolOptions<CarelessTask>, readonly string[]][] = [
+const SETTINGS: [string, string, PoolOptions, readonly string[]][] = [
   ['default options', 'careless', { size: 2 }, WAYS],
   ['concurrency', 'careless', { size: 1, concurrency: 4, batch: 16 }, WAYS.filter((way) => !AWAITING.includes(way))],
-  ['a batch solver', 'careless-batch', { size: 1, window: { size: 16, withinMs: 0 } }, ['return', 'enqueue']],
 ];
 
 const withSerializer = { serializer: carelessSerializer, env: { ...process.env, WITH_SERIALIZER: 'yes' } };

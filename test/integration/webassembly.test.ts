@@ -1,5 +1,5 @@
 import { openPool, type Pool } from 'rearguard';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { transfer } from 'rearguard/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { all, fixture } from '../support/mission.js';
@@ -31,18 +31,6 @@ describe('a view of the memory of WebAssembly', () => {
   it('fails its task if the memory has grown since, and the error says so', async () => {
     await expect(pool.run(1, { solver: 'grown' })).rejects.toThrow(/result\.view .* WebAssembly memory has grown/);
   });
-});
-
-it('a small view that a batch solver moves leaves the rest of its buffer behind', async () => {
-  const worker = inlineBatchWorker((tasks: readonly number[]) =>
-    tasks.map((n) => {
-      const view = new Int32Array(2 ** 16).fill(n).subarray(2, 3);
-      return transfer(view, [view.buffer]);
-    }),
-  );
-  const pool = openPool(worker, { size: 1, window: { size: 3 } });
-  expect(memoryOf(await pool.map([1, 2, 3]))).toEqual([1, 2, 3]);
-  await pool.close();
 });
 
 it('views that together cover most of a buffer are moved with it', async () => {

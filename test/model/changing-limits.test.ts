@@ -1,5 +1,5 @@
 import { type OpenPoolOptions, OptionError, openPool, QueueFullError, workerPool } from 'rearguard';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
@@ -60,7 +60,6 @@ describe('resize', () => {
     ['recycled after each task', { recycle: { afterTasks: 1 } }, {}],
     ['recycled after three tasks', { recycle: { afterTasks: 3 } }, {}],
     ['with keys', {}, { key: (n: number) => n % 16 }],
-    ['with affinity', {}, { affinity: (n: number) => n % 16, patience: 0 }],
     ['with a short queue', { queueCapacity: 1 }, {}],
   ])('goes up and down under load, and runs each task once: %s', async (_, options, ofStream) => {
     const { pool, log } = open({ size: 2, ...options });
@@ -120,21 +119,6 @@ describe('resize', () => {
     pool.resize(9);
     await pass(100);
     expect(log.setups).toHaveLength(8);
-  });
-
-  it('lets more windows run than the room for results first allowed', async () => {
-    let running = 0;
-    const solve = async (tasks: number[]) => {
-      running++;
-      return sleep(100).then(() => tasks);
-    };
-    const pool = openPool(inlineBatchWorker(solve), { size: 1, window: { size: 600 } });
-    pools.push(pool);
-    pool.solve(numbers(4_800)).subscribe({ error: () => undefined });
-    pool.resize(8);
-    await pass(50);
-    expect(running).toBe(8);
-    expect(() => pool.setRate({ limit: 1, perMs: 1 })).toThrow(/window.size .* rate.limit/);
   });
 
   it('holds for the active run of a workerPool, and for later ones', async () => {

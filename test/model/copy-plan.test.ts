@@ -11,7 +11,7 @@ import { World } from '../support/model/world.js';
 import { runs } from '../support/property-runs.js';
 
 /** Fields that `plan` never changes: the user's values and finished attempts. */
-const FROZEN = new Set(['value', 'history', 'failedWindows']);
+const FROZEN = new Set(['value', 'history']);
 const isTask = (object: unknown): object is Task => Object.hasOwn(object as object, 'queuedAt');
 const isTerms = (object: object): boolean => 'graceMs' in object;
 

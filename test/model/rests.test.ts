@@ -5,14 +5,14 @@ import { sized } from '../support/property-runs.js';
 
 const [later, b, c] = [task('a', { rests: 1 }), task('b'), task('c')];
 const keyed = (each: TaskScript): TaskScript => ({ ...each, marks: { key: 'k' } });
-const routing = { concurrency: 2, rate: undefined, fair: false, patience: 0 };
+const keyRules = { concurrency: 2, rate: undefined, fair: false };
 const one = { workers: 1 };
 
 describe('nothing that rests is handed out, and every run ends, when a solver asks for a rest and', () => {
   const worlds: [string, WorldScript][] = [
     ['tasks wait behind it in its worker', world([feed([later, b, c])], { ...one, batch: 3 })],
     ['its task is cancelled', world([feed([later, b], { taskCancels: 1 })], one)],
-    ['its key has more tasks', world([feed([keyed(later), keyed(b), c], { routing })], { ...one, batch: 2 })],
+    ['its key has more tasks', world([feed([keyed(later), keyed(b), c], { keyRules })], { ...one, batch: 2 })],
     [
       'another task asks too',
       world([feed([later, task('b', { rests: 1 })], { ordered: true })], { ...one, concurrency: 2 }),

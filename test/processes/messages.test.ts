@@ -1,3 +1,3 @@
 import { describeFaults } from '../support/isolation.js';
 
-describeFaults('uncloneable', 'child-tasks', 'routing', 'broadcast');
+describeFaults('uncloneable', 'child-tasks', 'key-limits', 'broadcast');

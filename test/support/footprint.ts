@@ -24,7 +24,7 @@ function surplus(before: Record<string, number>): Record<string, number> {
 }
 
 /** A joined thread stays visible in `/proc` until the kernel removes it, which takes a while on a busy machine. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /** A clock that a test has replaced is still in place in `afterEach`: `onTestFinished` comes later. */
 const realNow = performance.now.bind(performance);
@@ -37,7 +37,7 @@ export function expectNothingLeftBehind(): void {
     before = footprint();
   });
   afterEach(async () => {
-    const until = realNow() + PATIENCE_MS;
+    const until = realNow() + TIMEOUT_MS;
     while (Object.keys(surplus(before)).length > 0 && realNow() < until) await turn();
     expect(surplus(before)).toEqual({});
   });

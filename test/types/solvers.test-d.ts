@@ -11,7 +11,7 @@ import {
   workerPool,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { exposeBatchSolver, exposeSolvers } from 'rearguard/worker';
+import { exposeSolvers } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -85,18 +85,3 @@ workerPool({ scheduler: [1], worker, solver: 'words' });
 of(1).pipe(solveWith(pool, { solver: 'words' }));
 // @ts-expect-error: an open pool has its crew
 solveWith(pool, { solver: 'text', size: 1 });
-
-const batch = exposeBatchSolver(async (rows: { n: number }[]) => rows.map(({ n }) => (n < 0 ? new RangeError() : n)));
-type Batch = { default: typeof batch };
-const batchWorker: WorkerOf<Batch> = url;
-const rows = openPool(batchWorker, { window: { size: 2, by: ({ n }) => n } });
-
-expectTypeOf(rows.run({ n: 1 })).toEqualTypeOf<Promise<number>>();
-expectTypeOf(openPool(batch, { window: { size: 2, by: ({ n }) => n } })).toEqualTypeOf(rows);
-expectTypeOf(of({ n: 1 }).pipe(solveWith(batch, { window: { size: 2, by: ({ n }) => n } }))).toEqualTypeOf<
-  Observable<number>
->();
-// @ts-expect-error: a call has one task
-void rows.run([{ n: 1 }]);
-// @ts-expect-error: no results
-exposeBatchSolver((_rows: number[]) => undefined);

@@ -1,9 +1,9 @@
 import { exposeSolver } from 'rearguard/worker';
 
-let loaded: string | undefined;
+let loadedModel: string | undefined;
 
-export default exposeSolver((model: string) => {
-  if (model === loaded) return `${model} is warm`;
-  loaded = model; // imagine that this takes a second
-  return `${model} is loaded`;
+export default exposeSolver(({ model, text }: { model: string; text: string }) => {
+  const wasCached = loadedModel === model;
+  loadedModel = model;
+  return `${model} ${text}: ${wasCached ? 'cached' : 'loaded'}`;
 });

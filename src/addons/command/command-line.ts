@@ -54,12 +54,6 @@ export function rateOf(text: string, name: string): Rate {
   throw refusal(name, 'a number per s, m or h, such as 100/s', text);
 }
 
-/** `--window 100`, `--window 100,50ms`. */
-export function windowOf(text: string, name: string): { size: number; withinMs: number | undefined } {
-  const [size = '', time] = text.split(/,(.*)/);
-  return { size: wholeNumber(size, name), withinMs: time === undefined ? undefined : duration(time, name) };
-}
-
 /** Where a server listens. */
 export interface ListenAddress {
   readonly address: string;

@@ -89,6 +89,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   private readonly stream: KeptStream;
   private pool: { readonly dispatcher: Dispatcher; readonly feed: FeedId } | undefined;
   private crashes: CrashFile | undefined;
+  private source: JournalSource | undefined;
   private watch: CrashWatch | undefined;
   /** After the end of the stream: whether the disk has all outcomes yet. */
   private closing: 'syncing' | 'synced' | undefined;
@@ -103,7 +104,10 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     this.options = options;
     this.serializer = stream.crew.serializer;
     this.settings = settings;
-    this.open = (sink, patience) => new JournalSource(this, open, sink, patience).open();
+    this.open = (sink, sourceOptions) => {
+      this.source = new JournalSource(this, open, sink, sourceOptions);
+      return this.source.open();
+    };
   }
 
   get id(): ((task: unknown) => string) | undefined {
@@ -135,6 +139,11 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   append(text: string | Uint8Array, stored: () => void): void {
     this.file?.append(text, stored);
+  }
+
+  stored(tasks: readonly Task[]): void {
+    // The pool must not request more messages while those that have waited are being passed on.
+    if (this.acknowledges) this.pool?.dispatcher.together(() => this.source?.stored(tasks));
   }
 
   problem(message: string, cause?: unknown): JournalError {
@@ -314,7 +323,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     if (!found || found.calm > 0) return;
     const run = { ...pool, retried, nameOf: (task: Task) => names.describe(task), problem: this.problem.bind(this) };
     this.watch = new CrashWatch(run, this.crashes, found);
-    pool.dispatcher.addPolicy(this.watch);
+    pool.dispatcher.record({ type: 'gate-added', gate: this.watch });
   }
 
   private get identity(): Identity {

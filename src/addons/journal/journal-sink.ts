@@ -23,6 +23,8 @@ export interface SinkRun {
   readonly acknowledges: boolean;
   /** Appends records. `stored` is called once they are safe. @throws JournalError */
   append(text: string | Uint8Array, stored: () => void): void;
+  /** Called when the outcomes of these tasks have been stored and passed on. */
+  stored(tasks: readonly Task[]): void;
   /** Closes the journal. */
   close(done: () => void): void;
 }
@@ -31,9 +33,6 @@ interface Parts extends SeveralResults {
   /** The text of each result. */
   readonly texts: string[];
 }
-
-/** Taking it says nothing about any record. */
-const unrecorded = (value: unknown): Receipt => new Receipt(value, { open: 1, outcome: undefined });
 
 /** Stores each outcome in the journal, and then passes it on. */
 export class JournalSink implements ResultSink {
@@ -108,11 +107,6 @@ export class JournalSink implements ResultSink {
     const isWritten = this.attempt(() => {
       for (; count < tasks.length; count++) {
         const task = tasks[count] as Task;
-        // A message that came twice has one record. Child tasks need that of their parent.
-        if (receipts && !this.children.has(task.id) && this.run.names.hasRecord(task, true)) {
-          receipts.push(unrecorded(values[count]));
-          continue;
-        }
         const parts = this.partsOf.size > 0 ? this.takeParts(task, place) : undefined;
         // Records of tiny tasks are many: they leave out what they have in common with the one before.
         const isAlike =
@@ -213,7 +207,6 @@ export class JournalSink implements ResultSink {
       return;
     }
     const place = taken.count;
-    if (names.hasRecord(task, false)) return void this.store('', 0, [task], () => tell(unrecorded(last.error)));
     const { lines } = this;
     lines.clear();
     const isWritten = this.attempt(() => {
@@ -266,6 +259,7 @@ export class JournalSink implements ResultSink {
         const passed = taken.during(first, end, pass);
         if (!isLater) takenAtOnce = passed;
         else if (passed > 0) this.events.consumed(passed);
+        if (count > 0) this.run.stored(tasks);
         this.overIfStored();
       });
       isLater = true;

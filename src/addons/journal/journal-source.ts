@@ -7,8 +7,10 @@ import type {
   SourceSink,
   SourceStartOptions,
 } from '../../base/contract/source.js';
+import type { Task } from '../../base/contract/task.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { describeValue } from '../../base/errors/describe-value.js';
+import { Redeliveries } from './delivery/redeliveries.js';
 import { childText, idText, numberText } from './format/record-text.js';
 import type { KnownOutcomes } from './known-outcomes.js';
 import { DONE, SEEN } from './known-tasks.js';
@@ -53,6 +55,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
   private readonly run: SourceRun;
   private readonly sink: SourceSink<unknown>;
   private readonly stage: SourceStartOptions['stage'];
+  private readonly redeliveries: Redeliveries;
   private known: KnownOutcomes | undefined;
   private children: [number, unknown][] = [];
   private isWanted = false;
@@ -81,12 +84,13 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     run: SourceRun,
     openInner: OpenSource<unknown>,
     sink: SourceSink<unknown>,
-    patience: Partial<SourceStartOptions> | undefined,
+    sourceOptions: Partial<SourceStartOptions> | undefined,
   ) {
-    super(openInner, patience);
+    super(openInner, sourceOptions);
     this.run = run;
+    this.redeliveries = new Redeliveries(run.isOrdered);
     this.sink = sink;
-    this.stage = patience?.stage;
+    this.stage = sourceOptions?.stage;
   }
 
   open(): this {
@@ -115,7 +119,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
   }
 
   isSpent(): boolean {
-    return this.isReady && this.children.length === 0 && (this.inner?.isSpent?.() ?? false);
+    return this.isReady && this.children.length + this.redeliveries.size === 0 && (this.inner?.isSpent?.() ?? false);
   }
 
   request(count: number): void {
@@ -126,7 +130,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
   }
 
   override revokeCredits(): number {
-    return super.revokeCredits(this.picking);
+    return super.revokeCredits(this.picking + this.redeliveries.size);
   }
 
   /** Tasks that are known by their number are made again by the next run. */
@@ -138,11 +142,22 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     if (this.isClosed) return;
     clearTimeout(this.silence);
     this.giveUp?.();
+    const held = this.redeliveries.takeAll();
+    if (held.length > 0) this.stage?.drop?.(held);
     super.close();
   }
 
   next(tasks: unknown[]): void {
     this.asked -= tasks.length;
+    this.accept(tasks);
+  }
+
+  /** Answers the redelivered messages that waited for the outcomes of these tasks. */
+  stored(tasks: readonly Task[]): void {
+    if (this.redeliveries.settle(tasks) && !this.isClosed) this.accept(this.redeliveries.takeAll());
+  }
+
+  private accept(tasks: unknown[]): void {
     const numbers = this.known?.numbers;
     if (!this.run.id && this.number >= (numbers?.end ?? 0)) {
       this.run.names.countFrom(this.index, this.number);
@@ -227,9 +242,9 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
       this.deliver(next.map(([, value]) => value));
     }
     if (this.isClosed || (isTurnOfChildren && this.children.length > 0)) return;
-    if (this.ending) return this.stop(this.ending);
+    if (this.ending && this.redeliveries.size === 0) return this.stop(this.ending);
     if (this.answersTasks && this.run.waitForRoom(() => this.pump())) return;
-    this.ask();
+    this.ask(this.redeliveries.size);
   }
 
   private deliver(tasks: unknown[]): void {
@@ -286,9 +301,11 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
       for (; at < tasks.length && !this.isClosed; at++) {
         const task = tasks[at];
         const name = this.nameOf(run.id as (task: unknown) => string, task);
+        if (this.redeliveries.hold(task, name)) continue;
         const outcome = typeof name === 'string' ? run.outcomeOf(name) : undefined;
         if (typeof name === 'string' && !outcome) {
-          run.names.setMessage(this.index + fresh.length, idText(name));
+          this.redeliveries.track(this.index + fresh.length, name);
+          run.names.setPulled(this.index + fresh.length, idText(name));
           fresh.push(task);
           continue;
         }

@@ -23,8 +23,8 @@ export abstract class SeekableSource implements Source {
   private threads = 0;
   private report: ((state: MemberState) => void) | undefined;
 
-  constructor(open: OpenSource<unknown>, patience: Partial<SourceStartOptions> | undefined) {
-    this.openInner = (sink, from) => open(sink, patience, from);
+  constructor(open: OpenSource<unknown>, sourceOptions: Partial<SourceStartOptions> | undefined) {
+    this.openInner = (sink, from) => open(sink, sourceOptions, from);
   }
 
   abstract request(count: number): void;

@@ -9,35 +9,11 @@ export class TaskNames {
   private readonly pulled = new Map<number, string>();
   /** Child tasks, by id. */
   private readonly children = new Map<number, string>();
-  /** For messages of a broker, by name: how many have no outcome, and what the record says if there is one. */
-  private readonly messages = new Map<string, { open: number; isDone?: boolean }>();
   private linearFrom = Number.POSITIVE_INFINITY;
   private shift = 0;
 
   setPulled(index: number, name: string): void {
     this.pulled.set(index, name);
-  }
-
-  /** Like `setPulled`, for a task that may come again while it is solved. */
-  setMessage(index: number, name: string): void {
-    const message = this.messages.get(name) ?? { open: 0 };
-    message.open++;
-    this.messages.set(name, message);
-    this.pulled.set(index, name);
-  }
-
-  /**
-   * Returns true, and forgets the task, if the same message has a record already. Otherwise the caller must write one.
-   * Only a result after a failure gets a second record.
-   */
-  hasRecord(task: Task, isDone: boolean): boolean {
-    if (this.messages.size === 0 || this.children.has(task.id)) return false;
-    const message = this.messages.get(this.pulled.get(task.index) as string);
-    if (!message) return false;
-    const hasRecord = message.isDone === true || message.isDone === isDone;
-    message.isDone ||= isDone;
-    if (hasRecord) this.take(task);
-    return hasRecord;
   }
 
   /** From this index on, each task has the number after that of the task before. */
@@ -78,8 +54,6 @@ export class TaskNames {
     const name = this.pulled.size > 0 ? this.pulled.get(index) : undefined;
     if (name === undefined) return undefined;
     this.pulled.delete(index);
-    const message = this.messages.size > 0 ? this.messages.get(name) : undefined;
-    if (message && --message.open === 0) this.messages.delete(name);
     return name;
   }
 }

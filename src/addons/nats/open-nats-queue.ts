@@ -97,8 +97,8 @@ export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQu
     },
     consume(given = {}) {
       const checked = checkConsume(given);
-      const open: OpenSource<unknown> = (sink, patience) =>
-        new QueueSource({ link, store, sources }, checked, sink, patience);
+      const open: OpenSource<unknown> = (sink, sourceOptions) =>
+        new QueueSource({ link, store, sources }, checked, sink, sourceOptions);
       const follow = (stream: KeptStream) => () => ticketedRun(stream, Delivery.ticket);
       return {
         scheduler: Object.assign(() => refuseScheduler(), { [SOURCE]: Object.assign(open, { follow, withPipes }) }),

@@ -1,9 +1,8 @@
-import type { BatchSolverModule, SolveBatch } from '../../base/contract/batch-solver.js';
 import type { LinkFault } from '../../base/contract/link-fault.js';
 import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
-import { callable, checkAll, or } from '../../platform/option-rules.js';
-import { ADDONS, checkHooks, inlineLinks, selectSolver, takeAddonsFrom, windowSolver } from '../../pool/extension.js';
+import { checkAll, or } from '../../platform/option-rules.js';
+import { checkHooks, selectSolver } from '../../pool/extension.js';
 import { linkFaults } from './check-link-faults.js';
 
 /** Options of `inlineWorker`. */
@@ -48,44 +47,7 @@ export function inlineWorker<T, R, S extends Solvers | CallableFunction = never>
   options?: InlineWorkerOptions,
 ): [S] extends [CallableFunction] ? SolverModule<T, R> : SolversModule<S> {
   const module = typeof solve === 'object' ? selectSolver('inlineWorker', solve as Solvers, hooks) : { solve, hooks };
-  return runInline(module, options) as never;
-}
-
-/**
- * Like `inlineWorker`, for a batch solver; see `exposeBatchSolver`. The pool needs the option `window`, whose `withinMs`
- * is virtual time inside `TestScheduler.run`.
- *
- * ```marbles
- * window: up to 3 tasks in one call
- *
- * scheduler   a-b-c-----d-----(e|)
- * solveBatch  ----(abc)-------(de)-------
- * pool$       -----------(ABC)------(DE|)
- * ```
- *
- * @param solveBatch - solves one window of tasks.
- * @param hooks - `setup`, `onBroadcast` and `teardown`, as in `exposeSolver`.
- * @param options - faults to inject. A window is one frame.
- * @returns the worker, to be given as the `worker` of a pool.
- * @throws OptionError: `solveBatch` is not a function, or a hook or an option is unknown or invalid.
- * @example
- * {@includeCode ../../../docs/snippets/guides/inline-batch.ts}
- * {@includeCode ../../../docs/snippets/guides/inline-batch.out}
- */
-export function inlineBatchWorker<T, R>(
-  solveBatch: SolveBatch<T, R>,
-  hooks: SolverHooks = {},
-  options?: InlineWorkerOptions,
-): BatchSolverModule<T, R> {
-  callable()(solveBatch, 'solveBatch');
-  return runInline(windowSolver(solveBatch, hooks), options);
-}
-
-function runInline<M extends { readonly hooks: SolverHooks }>(module: M, options: InlineWorkerOptions | undefined): M {
   checkHooks(module.hooks, 'hooks');
   const { faults } = checkAll(options, { faults: or(linkFaults) });
-  // Virtual time cannot wait until an add-on is loaded.
-  takeAddonsFrom(ADDONS);
-  // Brings its own links, so that the pool does not have to load them first, as it must for a bare function.
-  return { ...module, links: inlineLinks, ...(faults && { faults }) };
+  return { ...module, allowsSpread: true, ...(faults && { faults }) } as never;
 }

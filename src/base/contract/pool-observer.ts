@@ -35,8 +35,6 @@ export interface Observer {
   failed?(task: Task, last: FailedAttempt, at: number): void;
   /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `afterMs`. */
   retried?(task: Task, last: FailedAttempt, afterMs: number, at: number): void;
-  /** A window has failed as a whole with what was `thrown`, and these of its tasks run again together. */
-  windowRetried?(worker: WorkerId, tasks: readonly Task[], thrown: unknown): void;
   cancelled?(tasks: readonly Task[], reason: unknown, at: number): void;
   over?(feed: FeedId): void;
   workerReady?(worker: WorkerId): void;

@@ -1,8 +1,6 @@
 import type { NextObserver } from 'rxjs';
 import type { PoolClosedError } from '../errors/error-classes.js';
-import type { QueuePolicy } from '../queue-policy.js';
 import type { Serializer } from '../serialization/serializer.js';
-import type { WindowOptions } from './batch-solver.js';
 import type { Journal } from './journal.js';
 import type { Choice, Given, Named, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
 import type { DeadLetter, Outcome } from './outcome.js';
@@ -142,7 +140,7 @@ export interface PerKey {
 }
 
 /** Options of a pool. An option that is `undefined` has its default. */
-export interface PoolOptions<T = unknown> {
+export interface PoolOptions {
   /**
    * Number of workers, a whole number from 1, or a range `{ min, max }`.
    *
@@ -183,7 +181,6 @@ export interface PoolOptions<T = unknown> {
   /**
    * Number of bytes that the tasks of one scheduler may take while they wait: a whole number from 1, or `Infinity`.
    * `queueCapacity` applies as well. However large tasks are, each worker gets its own, and one more may wait.
-   * With `window`, this means whole windows.
    *
    * Sizes are estimated from samples, so this is no exact bound. Buffers and views count with their own bytes, texts with their
    * length, and shared memory and blobs do not count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
@@ -200,21 +197,6 @@ export interface PoolOptions<T = unknown> {
    */
   readonly batch?: 'auto' | number | undefined;
   /**
-   * How tasks are collected for a worker file that calls `exposeBatchSolver`. Required for such a file and refused for
-   * any other: the pool fails with an `OptionError` when its first worker has started. A window may hold tasks of all
-   * streams and calls of the pool. Default: none.
-   *
-   * **Backpressure** `concurrency` counts windows. In the limits of `queueCapacity` and `maxQueue`, `size × concurrency`
-   * becomes `(size × concurrency + 1) × window.size`. The default of `resultCapacity` is at least twice that. Tasks in a
-   * window that waits count as queued. `rate` and `recycle.afterTasks` still count tasks.
-   *
-   * Cannot be combined with `batch`, `transfer`, `transferTask`, `affinity` and `perKey.rate`.
-   *
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/windows.ts}
-   */
-  readonly window?: WindowOptions<T> | undefined;
-  /**
    * Limits how fast the pool hands attempts to workers, for example because the workers call a service with a rate
    * limit. In any period of `perMs` milliseconds, at most `limit` attempts are handed out, retries included, across all
    * streams and `run()` calls. An attempt is handed out only when a worker can start it at once. All other tasks wait
@@ -230,11 +212,6 @@ export interface PoolOptions<T = unknown> {
    * ```
    */
   readonly rate?: Rate | undefined;
-  /**
-   * Rules of your own for the tasks that wait, in all streams and calls. Each function makes one {@link QueuePolicy}. It is
-   * called once for each pool that starts, so that the policy can have a state. Default: none.
-   */
-  readonly policies?: readonly (() => QueuePolicy<T>)[] | undefined;
   /**
    * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
    * is tried. Default 30,000. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
@@ -372,7 +349,7 @@ export interface PoolOptions<T = unknown> {
 }
 
 /** Options of `openPool`. */
-export interface OpenPoolOptions<T = unknown> extends PoolOptions<T> {
+export interface OpenPoolOptions extends PoolOptions {
   /**
    * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrency +
    * maxQueue` calls are unsettled at any time; `run` rejects further ones with a `QueueFullError`. To wait instead, use
@@ -381,8 +358,6 @@ export interface OpenPoolOptions<T = unknown> extends PoolOptions<T> {
   readonly maxQueue?: number | undefined;
   /** Limits for `run()` calls that have a `key`. Streams have an option of their own. Default: one call of a key at a time. */
   readonly perKey?: PerKey | undefined;
-  /** `SolveOptions.patience` for `run()` calls that have an `affinity`, in milliseconds, from 0. Default 100. */
-  readonly patience?: number | undefined;
 }
 
 /** What happens when a task has to run again after it has delivered some of its results. See `SolveOptions.rerun`. */
@@ -436,7 +411,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
   onOutcome?(outcome: Outcome<T, R>): unknown;
   /**
    * Returns the part of a task that travels to the worker, such as `(message) => message.data`. The task itself stays on
-   * this thread with its methods, and all other options get it. Only `window.by` gets the payload.
+   * this thread with its methods, and all other options get it.
    *
    * It may be called more than once for a task, so it must not change anything, and it cannot be async. If it throws, that task fails without a
    * retry. A solver that enqueues child tasks errors the stream. Refused by `natsPool`. Default: the whole task
@@ -494,25 +469,6 @@ export interface SolveOptions<T, R, P = R, U = T> {
   key?(task: T): unknown;
   /** How many tasks of one `key` run at a time, how fast, and whether keys take turns. Needs `key`. Default: one at a time. */
   readonly perKey?: PerKey | undefined;
-  /**
-   * Returns what a task needs in its worker, such as the name of a model or a file. The task prefers the worker that had
-   * this affinity key last, in any stream or call of the pool. A worker prefers more tasks with its latest key. `patience`
-   * limits both. The idea is delay scheduling (Zaharia et al., 2010).
-   *
-   * Keys are compared as in a `Map`; `undefined` means any worker. The last 1,024 keys of each worker are remembered. A task
-   * is handed out only when a worker can start it, so tiny tasks become slower. The function is called when a task is
-   * queued; what it throws errors the stream. Default: no affinity.
-   *
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/affinity.ts}
-   */
-  affinity?(task: T): unknown;
-  /**
-   * Milliseconds that a task waits for the worker of its `affinity`, from 0. Once it has been queued for so long, an idle
-   * worker takes it. Once it has been first in the queue for so long, no task overtakes it any more. Needs `affinity`.
-   * Default 100.
-   */
-  readonly patience?: number | undefined;
   /**
    * Returns the priority of a task, a finite number. Tasks with a higher priority run first. One level is worth one
    * second of waiting: a task that has waited n seconds longer runs before a newer task that is n levels higher, so no
@@ -641,19 +597,15 @@ export interface SolveOptions<T, R, P = R, U = T> {
    */
   readonly journal?: Journal | undefined;
   /**
-   * Returns the name of a task, such as its path or its key in a database. Default: tasks have no names.
+   * Returns the name by which the `journal` identifies a task, such as its path or its key in a database. Requires
+   * `journal`. Two tasks of one stream may not have the same name, except with `onOutcome` or `payload`: a message that
+   * a broker delivers again then gets the stored outcome of its first delivery.
    *
-   * **Without a journal,** tasks of one solver that have the same id and are in the pool at the same time are executed
-   * once, across all streams and calls, as with Go's `singleflight`. Each of them gets the same result or error object.
-   * The first to be handed out runs, with its own `timeout` and `retry`, and its stream gets the child tasks. If it is
-   * cancelled, the next one runs instead. Duplicates wait in the queue and count against `queueCapacity`. A task that gives
-   * several results fails. If the function throws or returns no string, the stream errors.
+   * A task for which the function throws or returns no string fails, in every run. If it returns a number or the like
+   * before any string, the stream errors.
    *
-   * **With a `journal`,** it is the name by which the journal knows the task, and nothing is shared. Two tasks of one
-   * stream may not have the same name. Without it, a journal knows tasks by their number, and `scheduler` must be a
-   * function `(from) => …` that makes the tasks from that number on. With a journal and `onOutcome` or `payload`, both hold,
-   * and a name may come again. With a journal, a task for which the function throws or returns no string fails, in each run
-   * anew. But if it returns a number or the like before any string, the stream errors.
+   * Default: the journal identifies tasks by their number, and `scheduler` must be a function `(from) => …` that makes
+   * the tasks from that number on.
    */
   id?(task: T): string;
 }
@@ -671,7 +623,7 @@ export type StreamOptions<T, R, S, N, P, M, K extends PropertyKey, A = false> = 
 
 /** Options of `workerPool`: where the tasks come from, what solves them, and how. */
 export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerInput<U, R>>
-  extends PoolOptions<U>,
+  extends PoolOptions,
     SolveOptions<T, R, P, U> {
   /**
    * Where the tasks come from: an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
@@ -725,27 +677,13 @@ export interface TaskOptions<T = unknown> {
    */
   readonly key?: unknown;
   /**
-   * The task prefers the worker that had this value last, for up to `OpenPoolOptions.patience` ms. Works like
-   * `SolveOptions.affinity`. Default: any worker.
-   */
-  readonly affinity?: unknown;
-  /**
-   * If a task of the same solver with this id has no outcome yet, only one of them is executed, and both get its outcome.
-   * `signal` cancels only this call: its task goes on while a duplicate waits.
-   * Works like `SolveOptions.id` without a journal. Default: the task is always executed.
-   *
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/duplicates.ts}
-   */
-  readonly id?: string | undefined;
-  /**
    * Of the waiting calls of a solver, those with a higher priority, a finite number, run first. One level is worth one
    * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
    */
   readonly priority?: number | undefined;
   /**
    * Milliseconds before the task may start, from 0. Meanwhile it counts as queued and against `maxQueue`, and `close`
-   * waits for it. Its `key`, `id` and `priority` apply once the delay is over. Default 0.
+   * waits for it. Its `key` and `priority` apply once the delay is over. Default 0.
    *
    * @example
    * {@includeCode ../../../docs/snippets/guides/urgent-and-later.ts}
@@ -754,8 +692,8 @@ export interface TaskOptions<T = unknown> {
   /** The label of the hosts that may run the task. Works like `SolveOptions.on`. Default: any host. */
   readonly on?: string | undefined;
   /**
-   * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error. Of calls
-   * with the same `id`, only the one that is executed gets reports. Default: reports are dropped.
+   * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error.
+   * Default: reports are dropped.
    */
   readonly onProgress?: { receive(value: unknown): void }['receive'] | undefined;
 }

@@ -107,8 +107,8 @@ export interface SolverHooks {
   readonly serializer?: Serializer | undefined;
 }
 
-/** What a worker has in place of one solver of single tasks: the names of its solvers (`''`: one has none), or a batch solver. */
-export type SolverOffer = readonly string[] | 'batch';
+/** The names of a worker's solvers. `''` stands for a solver without a name. */
+export type SolverOffer = readonly string[];
 
 declare const types: unique symbol;
 

@@ -140,7 +140,7 @@ export interface SourceStartOptions {
  * Starts a scheduler. It must not pull its first value before `request` is called. Push sources subscribe at once, so
  * that they miss no hot values. `from` is what a scheduler function is called with, if the run can resume.
  */
-export type OpenSource<T> = (sink: SourceSink<T>, patience?: Partial<SourceStartOptions>, from?: number) => Source;
+export type OpenSource<T> = (sink: SourceSink<T>, sourceOptions?: Partial<SourceStartOptions>, from?: number) => Source;
 
 /**
  * Limits the values that wait for a stage when its source is an Observable. Without this option, a source that cannot

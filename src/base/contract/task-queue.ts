@@ -1,5 +1,5 @@
 import type { Rate } from './pool-options.js';
-import type { Marks, Task, WorkerId } from './task.js';
+import type { Task } from './task.js';
 
 /** `PerKey` with its defaults. */
 export interface KeyRules {
@@ -8,30 +8,26 @@ export interface KeyRules {
   readonly fair: boolean;
 }
 
-/** The settings of a routing queue. */
-export interface Routing extends KeyRules {
-  readonly patience: number;
-}
-
 /** Describes which queue a feed needs. */
 export interface QueueKind {
   readonly ranked: boolean;
-  readonly keyed: boolean;
   /** Results are emitted in task order, so an overtaken task must keep a place among the buffered results. */
   readonly ordered: boolean;
-  /** Set if the tasks have limits per key, an affinity or an id. */
-  readonly routing?: Routing | undefined;
+  /** Set if the tasks have keys. */
+  readonly keyRules: KeyRules | undefined;
 }
 
-/** The terms on which a queue chooses a task and its worker. At least one worker meets them. */
-export interface WorkerChoice {
-  /** The worker must have this label, and hold fewer than `loadLimit` tasks. */
-  readonly label: string | undefined;
-  readonly loadLimit: number;
-  /** As in `peek`. */
-  readonly fresh: number;
-  /** No task may overtake the one that `peek` finds. */
-  readonly inTurn: boolean;
+/** When the tasks of one plan were sent, in ms. They share this object, which is updated while they are sent. */
+export interface SendTime {
+  at: number;
+}
+
+/** The part of the dispatch state that a queue may read. */
+export interface QueueContext {
+  readonly now: number;
+  readonly sendTime: Readonly<SendTime>;
+  /** A retry that is being taken only to wait for another worker. */
+  readonly passedOver: Task | undefined;
 }
 
 /**
@@ -47,29 +43,21 @@ export interface TaskQueue {
   readonly ready: number;
   /** Number of waiting tasks that already hold a place among the buffered results. */
   readonly returned: number;
-  /** The queue that this one wraps. The plan may replace it with another that holds the same tasks. */
-  inner?: TaskQueue;
   /** Its tasks may not wait in a worker. */
   readonly startsAtOnce?: boolean | undefined;
-  /** Its policy needs a plan whenever there is more room for results. */
-  readonly followsRoom?: boolean | undefined;
-  /** The plan calls `takeFor` instead of `take`. */
-  readonly choosesWorker?: boolean | undefined;
+  /** When `advance` may make more tasks ready; undefined if no task waits for a time. */
+  readonly wakeAt?: number | undefined;
+  /** Updates `ready` for the current time. */
+  advance?(): void;
   /** Returns the task that `take(1, fresh)` would return. */
   peek(fresh: number): Task | undefined;
-  push(task: Task, marks?: Marks): void;
+  push(task: Task): void;
   /** Puts back tasks that had been taken, because they were not started or are due for a retry. */
   putBack(tasks: readonly Task[]): void;
   /** Takes up to `count` tasks that need at most `fresh` new places among the results. A suspect is taken alone. */
   take(count: number, fresh: number): Task[];
   /**
-   * Takes one task for one of the free workers. If it returns undefined, it has nothing ready until the next plan. Called
-   * only if `peek(fresh)` finds a task.
-   */
-  takeFor?(terms: WorkerChoice): readonly [Task, WorkerId] | undefined;
-  /**
-   * Begins or ends the rest of a key, or with `NO_KEY` of all tasks that have none. Meanwhile they are not `ready`. The
-   * plan calls this on each wrapper, and then on the queue in it.
+   * Begins or ends the rest of a key, or with `NO_KEY` of all tasks that have none. Meanwhile they are not `ready`.
    */
   rest?(key: unknown, isResting: boolean): void;
   /** Called when tasks are settled, so that tasks that waited for them can go. */

@@ -21,14 +21,8 @@ export interface KeyAndPriority {
   readonly priority: number;
 }
 
-/** All that the options say about a task. Only a routing queue keeps `affinity` and `id`. */
+/** All that the options say about a task. */
 export interface Marks extends KeyAndPriority {
-  readonly affinity?: unknown;
-  readonly id?: string | undefined;
-  /** Of a call: it has a key, an affinity or an id. */
-  readonly isRouted?: boolean;
-  /** What `window.by` returns. Only a window queue keeps it. */
-  readonly group?: unknown;
   /** What `timeout` returns, if it is a function. */
   readonly timeout?: number | undefined;
   /** What `transferTask` returns. */
@@ -80,8 +74,6 @@ export interface Task extends KeyAndPriority {
   readonly suspect: boolean;
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */
   readonly history: readonly FailedAttempt[] | undefined;
-  /** Where a window with this task has failed and was retried. That is no attempt of the task. */
-  readonly failedWindows?: readonly Pick<FailedAttempt, 'workerId' | 'host'>[];
   /** Name of the host that had the task last, if that was another machine. Set by the crew that sends it there. */
   host?: string;
   /** `undefined` until the task is known to give several results. */
@@ -90,8 +82,3 @@ export interface Task extends KeyAndPriority {
 
 /** What a task keeps from the controllers that had it before. */
 export type Inherited = Partial<Pick<Task, 'index' | 'attempts' | 'losses' | 'suspect' | 'history'>>;
-
-/** The outcome of a task, for its duplicates: its result, or the task itself with its failed attempts. */
-export type SharedOutcome =
-  | { readonly worker: WorkerId; readonly value: unknown; readonly host?: string | undefined }
-  | { readonly failed: Task };

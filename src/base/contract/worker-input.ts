@@ -1,4 +1,3 @@
-import type { BatchSolverModule } from './batch-solver.js';
 import type { NotSpread, PlainResult, SolversModule } from './named-solvers.js';
 import type { Solve, SolverModule } from './solver.js';
 import type { SchedulerModule, ThreadInput } from './thread-scheduler.js';
@@ -31,7 +30,6 @@ export type WorkerInput<T, R, S = unknown> =
       readonly '~types'?: (task: T, result: R) => [R, S];
     })
   | Solve<T, R>
-  | BatchSolverModule<T, R>
   | SolverModule<T, R>;
 
 /**
@@ -41,7 +39,7 @@ export type WorkerInput<T, R, S = unknown> =
  *
  * | the file | `M` |
  * |---|---|
- * | exports what `exposeSolver`, `exposeSolvers`, `exposeBatchSolver` or `exposeScheduler` returned | `typeof import('./file.js')` |
+ * | exports what `exposeSolver`, `exposeSolvers` or `exposeScheduler` returned | `typeof import('./file.js')` |
  * | exports functions, or a promise of one | `typeof import('./file.js')` |
  * | calls `expose` of threads.js | the type of the function or the object that it exposes |
  *
@@ -60,7 +58,7 @@ export type WorkerOf<M> = unknown extends M
             : SolverOf<M>)
       : never;
 
-type OwnSolver = SolverModule<never, unknown> | SolversModule<unknown> | { readonly solveBatch: unknown };
+type OwnSolver = SolverModule<never, unknown> | SolversModule<unknown>;
 type Callable = (...args: never) => unknown;
 
 /** Those exports of a file that are of a kind. In CommonJS, that may be the module itself. */
@@ -70,11 +68,9 @@ type SolverOf<M, Own = Exported<M, OwnSolver>> = [Own] extends [never]
   ? PlainWorker<Functions<Awaited<M>>>
   : [Own] extends [SolversModule<infer S>]
     ? WorkerInput<never, never, S>
-    : [Own] extends [BatchSolverModule<infer T, infer R>]
+    : [Own] extends [SolverModule<infer T, infer R>]
       ? WorkerInput<T, R>
-      : [Own] extends [SolverModule<infer T, infer R>]
-        ? WorkerInput<T, R>
-        : never;
+      : never;
 
 /** The default export of a module. One that was compiled to CommonJS has it twice. */
 type Default<M> = M extends { readonly default: infer D } ? Awaited<D> : unknown;

@@ -19,7 +19,7 @@ export interface WorkerInit extends CloneRules {
   /** See `ThreadMemory`. */
   readonly shared: SharedArrayBuffer | undefined;
   /** The pool may end a worker that owes an answer and runs no task after so many ms. Default 0. */
-  readonly patienceMs?: number | undefined;
+  readonly abortTimeoutMs?: number | undefined;
   /** Origin of the pool's clock, in ms of the machine's clock (see `clockOrigin`). Start times in the lease block use the pool's clock. */
   readonly clockOrigin: number;
   /** Whether outcomes report the memory in use. */

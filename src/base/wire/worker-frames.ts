@@ -109,12 +109,7 @@ export interface OutcomesFrame {
   readonly times: number[] | undefined;
   /** What the worker uses, if it is needed and was read for this frame. */
   readonly memory: MemoryUse | undefined;
-  /** Set by the link, not by the worker: these leases are a window that has failed as a whole. The first value is its `EncodedError`. */
-  readonly isFailedWindow?: true | undefined;
 }
-
-/** What a worker answers to a window: the results, and the positions of errors if there are any. */
-export type WindowAnswer = unknown[] | Pick<OutcomesFrame, 'values' | 'failed'>;
 
 /** A frame from a worker to the main thread. */
 export type UpFrame =

@@ -1,4 +1,5 @@
 import { apply } from './events/apply.js';
+import { failQueued } from './events/fail-attempt.js';
 import { cancelWaiting } from './events/on-cancel-waiting.js';
 import { clearChanges } from './model/change-tracking.js';
 import type { Command, PlanEvent } from './model/events-and-commands.js';
@@ -6,11 +7,11 @@ import { unlockKeys } from './model/keys-of-abandoned-tasks.js';
 import type { PlanState } from './model/plan-state.js';
 import { expireOld } from './model/rate-limiter.js';
 import { updateTotals, updateWorkerTotals } from './model/running-totals.js';
-import type { AssignControl, Policy } from './policies/policy.js';
 import { assign, isRateLimited, prefetch } from './rules/assign.js';
 import { revokeOverdue } from './rules/overdue-tasks.js';
 import { preemptForHead } from './rules/preempt-for-ordered-head.js';
 import { replenish } from './rules/pull.js';
+import { advanceQueues, scheduleQueues } from './rules/queue-timers.js';
 import { endRests, nextRestEnd } from './rules/rests.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
 import { releaseRetries, reviewRetries } from './rules/retry-elsewhere.js';
@@ -27,42 +28,33 @@ import { earliest, scheduleWakeUp, stealWork } from './rules/work-stealing.js';
 export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] {
   const commands: Command[] = [];
   if (state.rateLimiter) expireOld(state.rateLimiter, state.now);
-  const { policies, control, assigner } = state;
-  if (control) control.commands = commands;
-  for (const event of events) if (!(control && isHandled(policies, event, control))) apply(state, event, commands);
+  for (const event of events) apply(state, event, commands);
   if (state.restingFeeds.size > 0) endRests(state);
   unlockKeys(state);
   if (state.avoiding.size > 0) {
     updateWorkerTotals(state);
     releaseRetries(state);
   }
-  if (control) for (const policy of policies) policy.review?.(control);
+  for (const gate of state.gates) gate.review(state, (task, cause) => failQueued(state, task, cause, commands));
   if (state.cancelWaiting) cancelWaiting(state, state.cancelWaiting.reason, commands);
-  if (control) for (const policy of policies) policy.advance?.(control);
+  advanceQueues(state);
   updateTotals(state);
   // Preempted tasks are queued again and must be counted.
   if (preemptForHead(state, 'in hand', commands)) updateTotals(state);
   const before = commands.length;
-  const heldUntil = control && assigner ? assigner.assign(control) : assignBatches(state, commands);
+  const heldUntil = assignBatches(state, commands);
   replenish(state, commands);
-  // Every change to the totals comes with a command, unless a policy has made it.
+  // Every change to the totals comes with a command, unless a retry was set aside.
   const hasRetriesWaiting = state.avoiding.size > 0;
-  if (commands.length > before || control || hasRetriesWaiting) updateTotals(state);
+  if (commands.length > before || hasRetriesWaiting) updateTotals(state);
   let dueAt = state.restingFeeds.size > 0 ? nextRestEnd(state) : undefined;
   if (hasRetriesWaiting) dueAt = earliest(dueAt, reviewRetries(state, commands));
-  if (control) {
-    for (const policy of policies) dueAt = earliest(dueAt, policy.finish?.(control));
-    control.commands = [];
-  }
+  dueAt = earliest(dueAt, scheduleQueues(state));
+  for (const gate of state.gates) dueAt = earliest(dueAt, gate.finish(state));
   clearChanges(state);
-  scheduleWakeUp(state, heldUntil, !assigner && isRateLimited(state), dueAt, commands);
+  scheduleWakeUp(state, heldUntil, isRateLimited(state), dueAt, commands);
   // Commands to workers come first, because user code may be slow.
   return commands.sort(byUrgency);
-}
-
-function isHandled(policies: readonly Policy[], event: PlanEvent, control: AssignControl): boolean {
-  for (const policy of policies) if (policy.handle?.(event, control)) return true;
-  return false;
 }
 
 /** Hands out credit and batches, and takes tasks back. Returns when to check again. */
@@ -95,10 +87,8 @@ const URGENCY: Record<Command['type'], number> = {
   ended: 1,
   fail: 1,
   fatal: 1,
-  'fail-pool': 1,
   sick: 1,
   cancel: 1,
-  'cancel-leader': 1,
   retry: 1,
   postponed: 1,
   delay: 1,

@@ -1,9 +1,8 @@
-import type { FeedId, Task } from '../../base/contract/task.js';
+import type { FeedId } from '../../base/contract/task.js';
 import type { Command, PlanEvent, PlanNote } from './model/events-and-commands.js';
 import { newPlanState, type PlanConfig, type PlanState, type PlanView } from './model/plan-state.js';
 import { wantedWorkers } from './model/running-totals.js';
 import { plan } from './plan.js';
-import type { PolicyNote } from './policies/policy.js';
 import { record } from './record.js';
 import { hasAmpleRoom } from './rules/batch-size.js';
 import { hasReadyFeed } from './rules/ready-tasks.js';
@@ -36,19 +35,8 @@ export class Planner {
     return plan(this.own, events);
   }
 
-  record(note: PlanNote | PolicyNote): void {
+  record(note: PlanNote): void {
     record(this.own, note);
-  }
-
-  /** Returns the tasks of a call that would go on for their duplicates if it were cancelled. */
-  spared(feed: FeedId, index: number): Task[] {
-    const { feeds, policies } = this.own;
-    const tasks: Task[] = [];
-    if (policies.length === 0) return tasks;
-    feeds.get(feed)?.families.each(index, (task) => {
-      if (policies.some((policy) => policy.spares?.(task))) tasks.push(task);
-    });
-    return tasks;
   }
 
   /** Whether results that the consumer of a feed takes need no new plan. */

@@ -1,6 +1,10 @@
-import type { QueueKind, TaskQueue } from '../../base/contract/task-queue.js';
+import type { QueueContext, QueueKind, TaskQueue } from '../../base/contract/task-queue.js';
 import { FifoQueue } from './fifo-queue.js';
+import { KeyedQueue } from './keyed-queue.js';
 import { PriorityQueue } from './priority-queue.js';
 
-/** Creates the queue that a stream of tasks needs, unless a policy gives it another. */
-export const makeQueue = ({ ranked }: QueueKind): TaskQueue => (ranked ? new PriorityQueue() : new FifoQueue());
+/** Creates the queue that a stream of tasks needs. */
+export function makeQueue({ ranked, ordered, keyRules }: QueueKind, context: QueueContext): TaskQueue {
+  if (keyRules) return new KeyedQueue(keyRules, ordered, context);
+  return ranked ? new PriorityQueue() : new FifoQueue();
+}

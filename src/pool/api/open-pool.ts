@@ -46,7 +46,7 @@ import { reuse } from './shared-pool-hook.js';
  */
 export function openPool<T, R, S = unknown, A extends boolean | undefined = boolean>(
   worker: unknown extends Openable<S, A> ? WorkerInput<T, R, S> : Openable<S, A>,
-  options?: OpenPoolOptions<NoInfer<DefaultTask<T, S, A>>> & {
+  options?: OpenPoolOptions & {
     readonly spread?: A | undefined;
   } & Named<OpenPoolOptions>,
 ): Pool<DefaultTask<T, S, A>, R, OpenSolvers<S, A>> {

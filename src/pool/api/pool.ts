@@ -190,7 +190,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @typeParam N - the option `solver`.
    * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
    * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
-   * @param options - cancellation, transfer, time limit, retries, key, affinity, id, priority, delay, label and progress.
+   * @param options - cancellation, transfer, time limit, retries, key, priority, delay, label and progress.
    * @returns a promise of the result. It rejects with one of these:
    * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
@@ -433,7 +433,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * `shared.rate` of many machines stay as they are, and apply as well.
    *
    * @param rate - `{ limit, perMs }`, or `undefined` for no limit.
-   * @throws OptionError: `rate` is invalid, or its limit is below `window.size`.
+   * @throws OptionError: `rate` is invalid.
    */
   setRate(rate: Rate | undefined): void {
     this.core.setLimit('rate', rate);

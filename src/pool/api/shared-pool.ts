@@ -73,11 +73,10 @@ function registry(): Map<string, SharedPool> {
 
 /** A function is compared by its text, because a reloaded module makes a new one. */
 function originOf({ worker, options: given }: Recipe): unknown {
-  const window = given.window && { ...given.window, by: String(given.window.by) };
   const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
   // The default is an object that remembers whether its pool has warned.
   const checkClones = typeof given.checkClones === 'boolean' ? given.checkClones : undefined;
-  const options = { ...given, checkClones, window, serializer, policies: given.policies?.map(String) };
+  const options = { ...given, checkClones, serializer };
   if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
   const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};
   const code =

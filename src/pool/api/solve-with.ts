@@ -22,9 +22,9 @@ export interface StartOptions {
 }
 
 /** The options of a crew, unless the names `K` show an open pool, whose crew has started. */
-type CrewOptions<T, A, K> = { readonly spread?: A | undefined } & ('quorum$' extends K
+type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extends K
   ? { readonly spread?: undefined }
-  : PoolOptions<T> & StartOptions & Named<PoolOptions & StartOptions>);
+  : PoolOptions & StartOptions & Named<PoolOptions & StartOptions>);
 
 /**
  * Returns an operator that solves the tasks of an Observable: `source$.pipe(solveWith(pool))`.
@@ -86,7 +86,7 @@ export function solveWith<
   P = ResultFor<R, S, N>,
 >(
   solver: Usable<Pool<U, R, S> | WorkerInput<U, R, S>, S, TaskFor<U, S, N, A>> & Given<K>,
-  options?: StreamOptions<U, R, S, N, P, T, K, A> & CrewOptions<TaskFor<U, S, N, A>, A, K>,
+  options?: StreamOptions<U, R, S, N, P, T, K, A> & CrewOptions<A, K>,
 ): OperatorFunction<Scheduled<T, Takes<U, S, N, A>, K>, NoInfer<P>> {
   const given = (options === undefined ? {} : options) as SolveOptions<unknown, unknown, P>;
   if (solver instanceof Pool) {

@@ -139,7 +139,7 @@ function poolOf<P>(
     return { core, handle };
   }, refusal);
   return new WorkerPool<P>(shared, (option, given) => {
-    options = { ...options, ...checkLimit(option, given, options.window) };
+    options = { ...options, ...checkLimit(option, given) };
     latest?.setLimit(option, given);
   });
 }

@@ -2,37 +2,37 @@ import type { RunCalls } from './run-calls.js';
 
 /**
  * The `run()` calls of a pool. Those of each solver are a feed of their own, so that a quick solver does not wait
- * behind the queue of a slow one, and each gets batches of its own size. Calls with a key, an affinity or an id
+ * behind the queue of a slow one, and each gets batches of its own size. Calls with a key
  * are another feed, so that other calls do not pay for their queue. So are the calls for each label.
  */
 export class CallsBySolver {
   private readonly unnamed: RunCalls;
   private readonly named = new Map<string, RunCalls>();
-  private readonly routed = new Map<string | undefined, RunCalls>();
-  private readonly create: (solver: string | undefined, isRouted?: true) => RunCalls;
+  private readonly keyed = new Map<string | undefined, RunCalls>();
+  private readonly create: (solver: string | undefined, isKeyed?: true) => RunCalls;
 
-  constructor(create: (solver: string | undefined, isRouted?: true) => RunCalls) {
+  constructor(create: (solver: string | undefined, isKeyed?: true) => RunCalls) {
     this.create = create;
     this.unnamed = create(undefined);
   }
 
   get all(): RunCalls[] {
-    return [this.unnamed, ...this.named.values(), ...this.routed.values()];
+    return [this.unnamed, ...this.named.values(), ...this.keyed.values()];
   }
 
   /** Number of calls that are not settled. */
   get pending(): number {
     let { pending } = this.unnamed;
     if (this.named.size > 0) for (const calls of this.named.values()) pending += calls.pending;
-    if (this.routed.size > 0) for (const calls of this.routed.values()) pending += calls.pending;
+    if (this.keyed.size > 0) for (const calls of this.keyed.values()) pending += calls.pending;
     return pending;
   }
 
-  /** Returns the feed for calls that need a routing queue, or have a label. */
-  routedOf(solver: string | undefined, label: string | undefined, isRouted: boolean): RunCalls {
-    const name = label === undefined ? solver : JSON.stringify([solver, label, isRouted]);
-    if (!this.routed.has(name)) this.routed.set(name, this.create(solver, true));
-    return this.routed.get(name) as RunCalls;
+  /** Returns the feed for calls that have a key, or have a label. */
+  keyedOf(solver: string | undefined, label: string | undefined, isKeyed: boolean): RunCalls {
+    const name = label === undefined ? solver : JSON.stringify([solver, label, isKeyed]);
+    if (!this.keyed.has(name)) this.keyed.set(name, this.create(solver, true));
+    return this.keyed.get(name) as RunCalls;
   }
 
   of(solver: string | undefined): RunCalls {

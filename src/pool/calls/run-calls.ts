@@ -1,17 +1,15 @@
 import type { Source } from '../../base/contract/source.js';
 import type { FeedId } from '../../base/contract/task.js';
-import type { QueueKind } from '../../base/contract/task-queue.js';
+import type { KeyRules } from '../../base/contract/task-queue.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
-import type { FeedPorts } from '../../dispatch/feed-ports.js';
+import { makeQueue } from '../../dispatch/queue/make-queue.js';
 import type { Call, PromiseSink } from '../../results/promise-sink.js';
-import type { FeedQueue } from '../pool-types.js';
 import type { ReuseWatch } from '../reused-task-warning.js';
 import { AbortableCalls } from './abort-calls.js';
 
 /** Id of the feed that holds the `run()` calls that name no solver. It has no scheduler, so it is not a member of the quorum. */
 export const RUN_FEED: FeedId = 0;
 export const NO_SOURCE: Source = { request: () => undefined, close: () => undefined, dropped: 0 };
-export const FIFO: QueueKind = { ranked: false, keyed: false, ordered: false };
 /** Number of workers that may be lost while they run the same `run()` call, unless the call says otherwise. */
 const CALL_ATTEMPTS = 3;
 
@@ -23,7 +21,7 @@ export class RunCalls {
   private readonly dispatcher: Dispatcher;
   private readonly sink: PromiseSink;
   private readonly now: () => number;
-  private readonly childMarks: FeedPorts['marks'];
+  private readonly keyRules: KeyRules | undefined;
   private readonly signals: AbortableCalls;
   private readonly reuse: ReuseWatch | undefined;
 
@@ -33,11 +31,11 @@ export class RunCalls {
     now: () => number,
     feed: FeedId,
     solver: string | undefined,
-    childMarks: FeedPorts['marks'],
+    keyRules: KeyRules | undefined,
     reuse?: ReuseWatch,
   ) {
     this.reuse = reuse;
-    this.childMarks = childMarks;
+    this.keyRules = keyRules;
     this.feed = feed;
     this.solver = solver;
     this.dispatcher = dispatcher;
@@ -55,8 +53,8 @@ export class RunCalls {
     return this.count;
   }
 
-  add(value: unknown, call: Call, queue: () => FeedQueue): void {
-    if (this.count === 0) this.open(queue(), call.label);
+  add(value: unknown, call: Call): void {
+    if (this.count === 0) this.open(call.label);
     const index = this.count++;
     const { signal, timeout, transfer } = call;
     this.sink.expect(index, signal ? this.signals.watch(call, signal, index) : call);
@@ -74,19 +72,9 @@ export class RunCalls {
     });
   }
 
-  private cancel(aborted: readonly number[], reason: unknown): void {
+  private cancel(indices: readonly number[], reason: unknown): void {
     this.reuse?.forget();
-    const indices: number[] = [];
-    this.dispatcher.together(() => {
-      for (const index of aborted) {
-        if (this.dispatcher.spares(this.feed, index, reason)) this.sink.rejectEarly(index, reason);
-        else {
-          indices.push(index);
-          if (this.dispatcher.isLoading) this.sink.rejectEarly(index, reason);
-        }
-      }
-      this.dispatcher.apply({ type: 'tasks-cancelled', feed: this.feed, indices, reason, at: this.now() });
-    });
+    this.dispatcher.apply({ type: 'tasks-cancelled', feed: this.feed, indices, reason, at: this.now() });
   }
 
   /** Ends the feed: no more calls will come. */
@@ -98,13 +86,13 @@ export class RunCalls {
     this.dispatcher.apply({ type: 'feed-cancelled', feed: this.feed, reason, at: this.now() });
   }
 
-  private open(queue: FeedQueue, label: string | undefined): void {
+  private open(label: string | undefined): void {
     const { reuse } = this;
     this.dispatcher.open(
       {
         id: this.feed,
         solver: this.solver,
-        ...queue,
+        queue: makeQueue({ ranked: false, ordered: false, keyRules: this.keyRules }, this.dispatcher.state),
         label,
         adopt:
           reuse &&
@@ -128,7 +116,7 @@ export class RunCalls {
         source: NO_SOURCE,
         solver: this.solver,
         payload: undefined,
-        marks: this.childMarks,
+        marks: undefined,
         progress: ({ index }, value) => {
           try {
             this.sink.report(index, value);

@@ -11,8 +11,8 @@ import { OptionError } from '../../base/errors/error-classes.js';
 import { bareObject } from '../../base/interop/pollution.js';
 import { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
 import { checkAll, type Rule, type Rules, reading } from '../../platform/option-rules.js';
+import { rateRule } from './key-option-rules.js';
 import { type CheckedPoolOptions, callRules, poolRules, sizeRule } from './pool-option-rules.js';
-import { rateRule } from './routing-option-rules.js';
 import {
   type CheckedSolveOptions,
   type CheckedTaskOptions,
@@ -21,7 +21,6 @@ import {
   solveRules,
   taskRules,
 } from './solve-option-rules.js';
-import { type CrewLimits, checkWindowLimits, fitToWindows } from './window-option-rules.js';
 
 export { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
 export type { CheckedPoolOptions } from './pool-option-rules.js';
@@ -80,17 +79,14 @@ export function checkOutcomesOptions<T, R>(options?: SolveOptions<T, R>): Checke
 /**
  * Checks a new value for an option of a pool that runs.
  *
- * @throws OptionError: it is invalid, or would never let a window run
+ * @throws OptionError: it is invalid
  */
 export function checkLimit(
   option: 'size' | 'rate',
   given: unknown,
-  window: CrewLimits['window'],
 ): Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 'rate'> {
   if (option === 'size') return { size: sizeRule(given, option) };
-  const rate = rateRule(given, option);
-  if (window) checkWindowLimits({ rate }, window.size);
-  return { rate };
+  return { rate: rateRule(given, option) };
 }
 
 const OF_RESULTS = [
@@ -142,8 +138,7 @@ export function checkWorkerPoolOptions<T, R>(
     ...solveRules<T, R>(),
     ...moreRules,
   };
-  const checked = checkAll(options, rules, optionHint);
-  return fitToWindows(checked, checkCombination(checked), options);
+  return checkCombination(checkAll(options, rules, optionHint));
 }
 
 export const schedulerRule =

@@ -66,7 +66,6 @@ addAliases(
   'workeropts workerthreadopts workeroptions forkopts forkargs',
 );
 addAliases('solver, a name of exposeSolvers', 'method methodname taskname handler');
-addAliases('window, { size, withinMs, by }', 'withinms by batchtimeout maxbatchsize');
 addAliases('scheduler', 'tasks source input');
 addAliases('deadLetters', 'onerror errorhandler');
 
@@ -80,6 +79,8 @@ for (const name of ['argv', 'stdin', 'stdout', 'stderr', 'trackunmanagedfds', 't
 for (const name of ['setup', 'teardown', 'onbroadcast']) {
   ADVICE.set(name, 'setup, teardown and onBroadcast are hooks: the second argument of exposeSolver in the worker file');
 }
+for (const name of ['batchtimeout', 'maxbatchsize'])
+  ADVICE.set(name, 'to give a solver an array of tasks, use bufferTime or bufferCount before solveWith');
 ADVICE.set('scheduler', 'the scheduler is an argument of solve, outcomes and iterate, and an option of workerPool');
 
 /** One option of each group above. Hints are given only to functions that have one of them. */

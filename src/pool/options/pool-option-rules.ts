@@ -3,7 +3,7 @@ import { isDevelopment, warn } from '#platform';
 import type { OpenPoolOptions, PoolOptions, Recycle } from '../../base/contract/pool-options.js';
 import { type CloneCheck, CloneWarning } from '../../base/serialization/clone-warning.js';
 import { serializerRule } from '../../crew/check-worker.js';
-import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
   byteCount,
   type Checked,
@@ -24,9 +24,8 @@ import {
   text,
   whole,
 } from '../../platform/option-rules.js';
+import { type KeyOptions, keyOptionRules, rateRule } from './key-option-rules.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
-import { type RoutingOptions, rateRule, routingRules } from './routing-option-rules.js';
-import { type CheckedWindow, windowRule } from './window-option-rules.js';
 
 type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'outageTimeout' | 'grace';
 
@@ -37,15 +36,14 @@ const warnOfCloneLoss = (loss: string): void =>
 
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
-  Omit<PoolOptions, 'size' | 'recycle' | 'window' | 'checkClones' | keyof CheckedNodeOptions>,
+  Omit<PoolOptions, 'size' | 'recycle' | 'checkClones' | keyof CheckedNodeOptions>,
   'spareWorkers' | 'concurrency' | 'queueCapacity' | 'batch' | 'name' | Times
 > &
-  RoutingOptions &
+  KeyOptions &
   CheckedNodeOptions & {
     /** Only for pools that take `run()` calls. Undefined: no limit. */
     readonly maxQueue?: number | undefined;
     readonly checkClones: CloneCheck;
-    readonly window: CheckedWindow | undefined;
     readonly size: { readonly min: number; readonly max: number };
     readonly recycle: Checked<Recycle, never>;
   };
@@ -84,16 +82,9 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
     need('"auto" or a whole number from 1', (given) => given === 'auto' || isWhole(given, 1)),
     'auto',
   ),
-  window: or(windowRule()),
   rate: rateRule,
-  policies: or(
-    need(
-      'an array of functions that each make a policy',
-      (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'function'),
-    ),
-  ),
-  startTimeout: or(milliseconds, DEFAULT_PATIENCE.startTimeout),
-  stopTimeout: or(milliseconds, DEFAULT_PATIENCE.stopTimeout),
+  startTimeout: or(milliseconds, DEFAULT_TIMEOUTS.startTimeout),
+  stopTimeout: or(milliseconds, DEFAULT_TIMEOUTS.stopTimeout),
   idleTimeout: or(timeOrNever, 10_000),
   outageTimeout: or(timeOrNever, 5_000),
   grace: or(nonNegativeMs, 1_000),
@@ -126,5 +117,5 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
 /** The rules for what an open pool has beyond that: the limits of its calls. */
 export const callRules = (): Rules<Checked<Omit<OpenPoolOptions, keyof PoolOptions>, never>> => ({
   maxQueue: or(whole(0)),
-  ...routingRules(),
+  ...keyOptionRules(),
 });

@@ -25,7 +25,7 @@ import {
   whole,
 } from '../../platform/option-rules.js';
 import { isDropping, queueShareOf } from '../../scheduler/overflow-buffer.js';
-import { checkRouting, routingRules } from './routing-option-rules.js';
+import { checkKeyOptions, keyOptionRules } from './key-option-rules.js';
 
 /** `SolveOptions` with their defaults. */
 export type CheckedSolveOptions<T, R> = Checked<
@@ -34,8 +34,6 @@ export type CheckedSolveOptions<T, R> = Checked<
 > & {
   readonly retry: Retry<T> | undefined;
   readonly deadLetters: NextObserver<DeadLetter<T>> | undefined;
-  /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
-  readonly growsWithSlots?: boolean | undefined;
   readonly overflow: Overflow;
 };
 
@@ -99,9 +97,14 @@ export const label: Rule<string> = need('a label, such as "gpu"', (given) => typ
  * earlier tasks and fill `resultCapacity`.
  */
 export function checkCombination<
-  O extends Pick<CheckedSolveOptions<unknown, unknown>, 'ordered' | 'priority' | 'onOutcome' | 'overflow'>,
+  O extends Pick<
+    CheckedSolveOptions<unknown, unknown>,
+    'ordered' | 'priority' | 'onOutcome' | 'overflow' | 'id' | 'journal'
+  >,
 >(options: O): O {
-  checkRouting(options);
+  checkKeyOptions(options);
+  if (options.id && !options.journal)
+    throw refusal('id', options.id, 'left out without a journal (to skip repeated tasks, use distinct from RxJS)');
   const { strategy } = options.overflow;
   // An offset would be committed behind a message that was dropped.
   if (options.ordered && options.onOutcome && isDropping(options.overflow))
@@ -135,8 +138,7 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   retry: or(retry<T>()),
   ordered: or(flag, false),
   key: or(callable()),
-  affinity: or(callable()),
-  ...routingRules(),
+  ...keyOptionRules(),
   priority: or(callable()),
   processConcurrency: or(whole(1), 1),
   rerun: or(oneOf<Rerun>('skip', 'repeat', 'fail'), 'skip'),
@@ -178,8 +180,6 @@ const value = /* @__PURE__ */ need('a value, as only streams take a function', (
 export const taskRules = (): Rules<CheckedTaskOptions> => ({
   ...commonTaskRules(),
   key: value,
-  affinity: value,
-  id: or(text),
   priority: or(need('a finite number', Number.isFinite)),
   delay: or(nonNegativeMs),
   maxAttempts: or(whole(1)),

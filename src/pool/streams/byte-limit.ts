@@ -23,6 +23,6 @@ export function byteLimitOf(
   // The demand of `fromDemand` cannot be taken back.
   if (!canRevoke && !source.watch) return undefined;
   // A queue that chooses among its tasks needs as many as it can get. Pushed tasks exist anyway.
-  const followsWorkers = !source.isPushed && !queue.ranked && !queue.keyed && !queue.routing;
+  const followsWorkers = !source.isPushed && !queue.ranked && !queue.keyRules;
   return { bytes: DEFAULT_BYTES, slots, followsWorkers, startsSlowly: !canRevoke };
 }

@@ -4,18 +4,18 @@ import type { StopRequest, Supplier } from '../../base/contract/pipeline.js';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import type { FeedId, Task } from '../../base/contract/task.js';
-import type { QueueKind } from '../../base/contract/task-queue.js';
 import { asSourceError } from '../../base/errors/as-source-error.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { PoolClosedError, StreamCounts } from '../../base/errors/error-classes.js';
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import { makeQueue } from '../../dispatch/queue/make-queue.js';
 import { type EarlyEnd, incompleteError, interruptionWarning } from '../../quorum/early-end.js';
 import type { PoolMembership } from '../../quorum/pool-members.js';
 import type { MemberHandle } from '../../quorum/quorum-members.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
 import { NO_SOURCE } from '../calls/run-calls.js';
-import type { Ending, FeedHandle, FeedQueue, FeedRequest } from '../pool-types.js';
+import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
 import { ReuseWatch } from '../reused-task-warning.js';
 import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
 import { OutcomeRelay } from './outcome-relay.js';
@@ -27,8 +27,7 @@ export interface FeedPool extends ByteLimitOptions {
   /** Maximum number of unsettled tasks that a feed requests from its source. */
   readonly maxUnsettled: number;
   /** Limits for schedulers that run in threads of their own. */
-  readonly patience: SourceStartOptions;
-  queue(kind: QueueKind): FeedQueue;
+  readonly sourceOptions: SourceStartOptions;
   now(): number;
   /** Runs `work` after so many milliseconds. */
   after(ms: number, work: () => void): Subscription;
@@ -171,12 +170,12 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     // Listen before any user code runs: the scheduler itself may abort the signal.
     if (request.signal && !this.cancelReason)
       this.stopListening = onAbort(request.signal, (reason) => this.abort(reason));
-    const { patience, dispatcher } = this.pool;
+    const { sourceOptions, dispatcher } = this.pool;
     request.kept?.join(dispatcher, this.id);
-    const reuse = patience.checkClones && !request.adopt ? new ReuseWatch() : undefined;
+    const reuse = sourceOptions.checkClones && !request.adopt ? new ReuseWatch() : undefined;
     const source = this.cancelReason
       ? NO_SOURCE
-      : request.open(new FeedIntake(this, reuse), { ...patience, stage: this });
+      : request.open(new FeedIntake(this, reuse), { ...sourceOptions, stage: this });
     this.source = source;
     this.openingSource = undefined;
     if (this.cancelReason) source.close();
@@ -201,7 +200,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     this.isDrained ||= early !== undefined;
     const upstream = this.source?.upstream;
     if (!early || !upstream) return this.drainSource();
-    this.inContext(() => upstream.stopHead({ early, timeout: this.pool.patience.stopTimeout, shared }));
+    this.inContext(() => upstream.stopHead({ early, timeout: this.pool.sourceOptions.stopTimeout, shared }));
     upstream.onEnd(() => this.drainSource());
   }
 
@@ -236,7 +235,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
       // The source may have ended in that call, or cancelled the stream.
       if (this.cancelReason) return;
       if (hasMore && !this.hasSourceEnded)
-        this.drainTimer = pool.after(pool.patience.stopTimeout, () => this.closeSource());
+        this.drainTimer = pool.after(pool.sourceOptions.stopTimeout, () => this.closeSource());
     }
     if (this.drainTimer) this.stopper?.abort();
     else this.closeSource();
@@ -253,7 +252,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     if (this.opened) this.cancelTasks(reason);
     // A call of `processResult` may never return, or may itself wait for this.
     if (this.isDelivered) return;
-    this.cancelTimer = this.pool.after(this.pool.patience.stopTimeout, () => {
+    this.cancelTimer = this.pool.after(this.pool.sourceOptions.stopTimeout, () => {
       this.mute(reason);
       this.sink.giveUp?.(reason);
     });
@@ -404,9 +403,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
       {
         id,
         solver: request.solver,
-        ...pool.queue(request.queue),
+        queue: makeQueue(request.queue, pool.dispatcher.state),
         maxUnsettled: Math.min(slots + queueLimit, pool.maxUnsettled),
-        growsWithSlots: isLossy || request.growsWithSlots,
+        growsWithSlots: isLossy,
         adopt: reuse ? (task) => void reuse.queued(task) : request.adopt,
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,

@@ -1,10 +1,10 @@
 import { isObservable } from 'rxjs';
-import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource } from '../../base/contract/source.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import { markTasks } from '../../base/task-marks.js';
+import { inlineScheduler } from '../../crew/link/inline/inline-scheduler.js';
 import { schedulerThread } from '../../crew/link/thread/scheduler-thread.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
@@ -17,15 +17,15 @@ import { sourceOf } from '../../scheduler/open-scheduler.js';
 import { isDropping } from '../../scheduler/overflow-buffer.js';
 import { sourceInContext } from '../../scheduler/source-in-context.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
-import { routingOf } from '../options/routing-option-rules.js';
+import { keyRulesOf } from '../options/key-option-rules.js';
 import type { Ending, FeedRequest } from '../pool-types.js';
 import type { KeptStream, MakeSink, StreamJournal } from './stream-journal.js';
 
 /** Starts the scheduler of a `fromThread`, in a thread or inline. */
-const startScheduler: StartScheduler = (thread, data, patience, events) =>
+const startScheduler: StartScheduler = (thread, data, sourceOptions, events) =>
   thread.kind === 'inline'
-    ? inlineScheduler({ ...patience, ...thread, data, clock: rxjsClock }, events)
-    : schedulerThread({ ...patience, source: thread, data, clock: fairClock }, events);
+    ? inlineScheduler({ ...sourceOptions, ...thread, data, clock: rxjsClock }, events)
+    : schedulerThread({ ...sourceOptions, source: thread, data, clock: fairClock }, events);
 
 /** On a scheduler that has its own source, as what `pullFrom` returns. A pool reads that itself, so that a drain loses nothing. */
 export const SOURCE: unique symbol = Symbol('source');
@@ -80,15 +80,13 @@ export function streamFrom<T, R>(
 ): (to: Destination) => FeedRequest {
   const { resultCapacity, maxAttempts, timeout, retry, rerun, transferTask, signal, ordered, key, priority, total } =
     options;
-  const { perKey, affinity, onProgress, onDropped, payload } = options;
+  const { onProgress, onDropped, payload } = options;
   const timeoutOf = typeof timeout === 'function' ? timeout : undefined;
-  // With a journal, the id is the name of a task in the file. Only the messages of a broker reach the pool twice.
-  const id = options.journal && !options.onOutcome && !payload ? undefined : options.id;
-  // An outcome holds one value, so a task may have only one result. So may a task whose result is shared.
-  const takesOneResult = (options.onOutcome && !options.processResult) || id;
-  const routing = (perKey ?? affinity ?? id) && routingOf(options);
-  const queue = { ranked: priority !== undefined, keyed: key !== undefined, ordered, routing };
-  const marks = markTasks<T>({ key, priority, affinity, id, timeout: timeoutOf, transferTask });
+  // An outcome holds one value, so a task may have only one result. So may a message of a broker in a journal.
+  const takesOneResult =
+    (options.onOutcome && !options.processResult) || (options.journal && (options.onOutcome ?? payload));
+  const queue = { ranked: priority !== undefined, ordered, keyRules: key && keyRulesOf(options) };
+  const marks = markTasks<T>({ key, priority, timeout: timeoutOf, transferTask });
   const stream = { scheduler, open, options, crew } as unknown as KeptStream;
   const begin = journalOf(options, open)?.follow(stream);
   return ({ inContext, isMission, ended, ...consumer }) => {
@@ -106,7 +104,6 @@ export function streamFrom<T, R>(
       reader: consumer.wanted === 'pulled values' ? consumer.consumer : undefined,
       resultCapacity,
       resultBytes: options.resultBytes,
-      growsWithSlots: options.growsWithSlots,
       total,
       maxAttempts,
       timeout: typeof timeout === 'number' ? timeout : undefined,

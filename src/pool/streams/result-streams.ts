@@ -7,11 +7,10 @@ import { PoolClosedError } from '../../base/errors/error-classes.js';
 import { Downstream } from '../../pipeline/downstream.js';
 import { EnclosingPipelines } from '../../pipeline/enclosing-pipelines.js';
 import { Outlet } from '../../pipeline/outlet.js';
-import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { interruptionWarning } from '../../quorum/early-end.js';
 import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } from '../options/check-options.js';
-import { mapOptions } from '../options/routing-option-rules.js';
-import { type CrewLimits, fitToWindows } from '../options/window-option-rules.js';
+import { mapOptions } from '../options/key-option-rules.js';
 import type { FeedRequest, PoolCore } from '../pool-types.js';
 import { type Destination, journalOf, sourceFor, streamFrom, streamOf, writtenStream } from './feed-request.js';
 import { PausableObservable } from './pausable-observable.js';
@@ -49,9 +48,9 @@ export interface Streams {
 }
 
 /** Creates streams on an open pool. Each subscription, iteration or pair of web streams is one stream of tasks. */
-export function streams(pool: CrewLimits & { readonly worker?: unknown }): Streams {
+export function streams(pool: object): Streams {
   const checked = <T, R>(options: SolveOptions<T, R, unknown, unknown> | undefined): CheckedSolveOptions<T, R> =>
-    fitToWindows(pool, checkSolveOptions<T, R>(options as SolveOptions<T, R> | undefined), options);
+    checkSolveOptions<T, R>(options as SolveOptions<T, R> | undefined);
   const of = <T, R>(scheduler: Scheduler<T>, options: CheckedSolveOptions<T, R>): Request =>
     streamOf(scheduler, options, pool);
   const downstream = new Downstream();
@@ -69,7 +68,7 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
       if (closing) {
         const stop = {
           early: { ...closing, isWanted: true },
-          timeout: DEFAULT_PATIENCE.stopTimeout,
+          timeout: DEFAULT_TIMEOUTS.stopTimeout,
           shared: [],
         } as const;
         const report = (isFirst: boolean) => reportUnstarted(closing.why, scheduler, options.onInterrupted, isFirst);
@@ -82,7 +81,7 @@ export function streams(pool: CrewLimits & { readonly worker?: unknown }): Strea
     downstream,
     values: (core, scheduler, options) => observable(core, 'values', scheduler, checked(options)),
     outcomes: (core, scheduler, options) =>
-      observable(core, 'outcomes', scheduler, fitToWindows(pool, checkOutcomesOptions(options as never), options)),
+      observable(core, 'outcomes', scheduler, checkOutcomesOptions(options as never)),
     inOrder: (core, scheduler, options) =>
       stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) }), downstream),
     iteration(core, scheduler, options) {

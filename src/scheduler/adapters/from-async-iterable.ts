@@ -3,7 +3,7 @@ import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
 import { endsReads, iteratorFrom, readStep } from '../../base/interop/iterator-protocol.js';
 import { rxjsClock } from '../../platform/clocks.js';
-import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { warnOfStuckScheduler } from '../../platform/stuck-scheduler.js';
 import { failedSource } from '../failed-source.js';
 import { readOnce } from '../refuse-second-read.js';
@@ -31,10 +31,10 @@ export interface Reading<T> {
 
 /** Like `fromAsyncIterable`. `open` gets a function for the values that a stream has taken and nobody will read. */
 export function fromReading<T>(open: (drop: (values: T[]) => void) => Reading<T>): OpenSource<T> {
-  return (sink, patience = {}) => {
+  return (sink, sourceOptions = {}) => {
     try {
       const reading = open((values) => source.drop(values));
-      const source = readOnce(reading.iterator, () => new AsyncIteratorSource(reading, sink, patience));
+      const source = readOnce(reading.iterator, () => new AsyncIteratorSource(reading, sink, sourceOptions));
       return source;
     } catch (error) {
       return failedSource(sink, error);
@@ -60,12 +60,12 @@ class AsyncIteratorSource<T> implements Source {
   private credits = 0;
   private endWait: (() => void) | undefined;
 
-  constructor({ iterator, drain }: Reading<T>, sink: SourceSink<T>, patience: Partial<SourceStartOptions>) {
+  constructor({ iterator, drain }: Reading<T>, sink: SourceSink<T>, sourceOptions: Partial<SourceStartOptions>) {
     this.iterator = iterator;
     this.drainStream = drain;
     this.sink = sink;
-    this.stage = patience.stage;
-    this.stopTimeout = patience.stopTimeout ?? DEFAULT_PATIENCE.stopTimeout;
+    this.stage = sourceOptions.stage;
+    this.stopTimeout = sourceOptions.stopTimeout ?? DEFAULT_TIMEOUTS.stopTimeout;
     this.canInterrupt = endsReads(iterator);
   }
 

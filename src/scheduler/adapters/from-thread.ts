@@ -11,7 +11,7 @@ import { cloneOption } from '../../base/serialization/clone-option.js';
 import { describeLoss, warningOf } from '../../base/serialization/clone-warning.js';
 import { findCloneLoss } from '../../base/serialization/find-clone-loss.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../../crew/link/scheduler-link.js';
-import { DEFAULT_PATIENCE } from '../../platform/default-patience.js';
+import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { type CheckedThread, checkThread } from '../check-scheduler-thread.js';
 import { failedSource } from '../failed-source.js';
 import { ThreadSource } from '../thread-source.js';
@@ -20,7 +20,7 @@ import { ThreadSource } from '../thread-source.js';
 export type StartScheduler = (
   thread: CheckedThread,
   data: unknown,
-  patience: SourceStartOptions,
+  sourceOptions: SourceStartOptions,
   events: SchedulerThreadEvents,
 ) => SchedulerThread;
 
@@ -85,12 +85,16 @@ export function openThread<T>(scheduler: ThreadScheduler<T>, start: StartSchedul
   const { fromThread: worker, data } = scheduler;
   const loss = dataLosses.get(scheduler);
   const thread = checkThread(worker, workerProtocols);
-  return (sink, patience) => {
-    if (loss && patience?.checkClones === true)
+  return (sink, sourceOptions) => {
+    if (loss && sourceOptions?.checkClones === true)
       return failedSource(sink, new SourceError(`${loss} (checkClones): send plain data`));
-    if (loss) warningOf(patience?.checkClones)?.report(loss);
+    if (loss) warningOf(sourceOptions?.checkClones)?.report(loss);
     return start
-      ? new ThreadSource(sink, (events) => start(thread, data, { ...DEFAULT_PATIENCE, ...patience }, events), patience)
+      ? new ThreadSource(
+          sink,
+          (events) => start(thread, data, { ...DEFAULT_TIMEOUTS, ...sourceOptions }, events),
+          sourceOptions,
+        )
       : failedSource(sink, new SourceError('nobody can start a thread for this scheduler'));
   };
 }

@@ -19,7 +19,7 @@ export interface MultiResultRunner {
 }
 
 const singleResultOnly = (what: string): string =>
-  `the solver returned ${what}, which gives several results, and run() and outcomes() take one a task: use solve() or iterate(), or return what is in it. A stream with id and no journal, or onOutcome and no processResult, takes one as well`;
+  `the solver returned ${what}, which gives several results, and run() and outcomes() take one a task: use solve() or iterate(), or return what is in it. A stream with a journal and payload or onOutcome, or with onOutcome and no processResult, takes one as well`;
 
 const duplexStream = (what: string): string =>
   `the solver returned ${what}, a stream that is written to as well: return what comes out of it, as one value, or from a generator that reads it`;

@@ -120,9 +120,8 @@ async function runScenario(page: Page, name: string): Promise<{ value: unknown }
 
 test('nothing of Node is in the bundles', () => {
   const { page, workers } = bundlesOf(built);
-  // The page, the bundler's runtime, and what is loaded on demand: three policies, and what runs a worker without a thread.
-  expect(page).toHaveLength(6);
-  expect(workers).toHaveLength(6);
+  expect(page).toHaveLength(1);
+  expect(workers).toHaveLength(5);
   for (const code of [...page, ...workers]) expect(code).not.toMatch(LEAKED);
 });
 
@@ -304,8 +303,8 @@ describe.each(variants)('$browser, from $name', (variant) => {
     });
   });
 
-  test('solvers have names, and a bad task of a window fails alone', async () => {
-    expect(await run('namesAndWindows')).toEqual([4, -2, ['ab', 'ab', 'c']]);
+  test('solvers have names', async () => {
+    expect(await run('namedSolvers')).toEqual([4, -2]);
   });
 
   test('unsubscribing lets everybody go', async () => {

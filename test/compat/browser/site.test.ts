@@ -191,7 +191,7 @@ describe('the reference', () => {
   /** These only observe or wrap something, or report a state: a diagram would show nothing of their own. */
   const WITHOUT_MARBLES = [
     ...['sharedPool', 'transfer', 'registerSerializer', 'readJournal', 'bundleWorkers'],
-    ...['showProgress', 'report', 'trace', 'instrument', 'traced', 'tracedBatch'],
+    ...['showProgress', 'report', 'trace', 'instrument', 'traced'],
     ...['RearguardError', 'OptionError', 'SpawnError', 'JournalError'],
     ...['ConnectionError', 'ServerVersionError', 'RunEndedError', 'RunDeletedError', 'StorageFullError'],
   ];

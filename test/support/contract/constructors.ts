@@ -24,10 +24,10 @@ export interface Job {
 }
 
 type OfWorkers = 'size' | 'concurrency' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'setupData' | 'logs';
-type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'window' | 'grace' | 'stopTimeout';
+type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'grace' | 'stopTimeout';
 type CrewOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
-export type MissionOptions = Pick<PoolOptions<Job>, OfBoth> & SolveOptions<Job, unknown> & { logs?: 'capture' };
-type CallsOptions = Pick<OpenPoolOptions<Job>, OfBoth | 'maxQueue' | 'perKey' | 'patience'>;
+export type MissionOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown> & { logs?: 'capture' };
+type CallsOptions = Pick<OpenPoolOptions, OfBoth | 'maxQueue' | 'perKey'>;
 type Event = 'setup' | 'teardown' | 'start' | 'end' | 'abort' | 'yield';
 
 /** `onTestFinished` would come after the check that nothing is left behind. */

@@ -30,10 +30,7 @@ export function blameFor(
   ledger?.openLeases.forEach((entry, at) => {
     if (entry === undefined || entry === ABANDONED) return;
     const lease = ledger.firstOpenLease + at;
-    // The tasks of a window run together, under its first lease.
-    const windows = state.assigner?.jointLeases(worker);
-    const first = windows?.find(({ leases }) => leases.includes(lease))?.leases[0] ?? lease;
-    const isBlamed = !forced && (running ? running.includes(first) : (windows?.length ?? ledger.unanswered) === 1);
+    const isBlamed = !forced && (running ? running.includes(lease) : ledger.unanswered === 1);
     const isMoved = entry.moved !== undefined;
     const pays = isBlamed || isMoved;
     const attempts = entry.attempts + Number(pays || charged.includes(lease));

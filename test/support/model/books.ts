@@ -1,8 +1,8 @@
 import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { type PlanState, unsettled } from '../../../src/dispatch/plan/model/plan-state.js';
+import { KeyedQueue } from '../../../src/dispatch/queue/keyed-queue.js';
 import { must } from './broken.js';
-import { keysOf, permitGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 
 export type Fate = 'done' | 'failed' | 'cancelled';
@@ -126,18 +126,14 @@ export class Books {
     const mayWait =
       !state.rateLimiter && ledger.abandoned.size === 0 && (state.canSeeRunning || tasks[0]?.timeout === undefined);
     must(
-      state.assigner !== undefined || mayWait || ahead.length <= state.concurrency,
+      mayWait || ahead.length <= state.concurrency,
       'nothing waits behind what was abandoned, nor with a limit that nobody could count, nor where its begin is counted',
       () => ({ worker, first, ahead: ahead.length }),
     );
     tasks.forEach((task, i) => {
       const entry = ledger.openLeases[first + i - ledger.firstOpenLease];
       must(entry === task, 'a lease is in the ledger', () => [worker, first + i]);
-      must(
-        (task.feed === feed || !!state.assigner) && !this.over[task.feed],
-        'a lease is of a feed that is on',
-        () => task.id,
-      );
+      must(task.feed === feed && !this.over[task.feed], 'a lease is of a feed that is on', () => task.id);
       must(!this.isSettled(task.id), 'what has its outcome is not handed out again', () => task.id);
       must(
         !task.moved || (tasks.length === 1 && ahead.length <= state.concurrency && !this.begun[task.id]),
@@ -153,7 +149,7 @@ export class Books {
       this.scripts[task.id] = task.value as TaskScript;
       if (this.begun[task.id]) return;
       const latest = this.latest[feed] ?? -1;
-      const mayOvertake = !!state.assigner || keysOf(state)?.queues.has(feed) || !!permitGateOf(state);
+      const mayOvertake = state.feeds.get(feed)?.queue instanceof KeyedQueue;
       must(mayOvertake || task.id > latest, 'first attempts are handed out in pull order', () => ({
         task: task.id,
         after: latest,

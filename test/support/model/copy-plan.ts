@@ -1,6 +1,3 @@
-import type { Entry } from '../../../src/addons/keys/entry.js';
-import { RoutingQueue } from '../../../src/addons/keys/routing-queue.js';
-import { WindowQueue } from '../../../src/addons/windows/window-queue.js';
 import type { Task } from '../../../src/base/contract/task.js';
 import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
 import type { Rests } from '../../../src/dispatch/plan/model/feed.js';
@@ -8,19 +5,20 @@ import { ABANDONED, type Feed, type PlanState } from '../../../src/dispatch/plan
 import { newResultOrder, type ResultOrder } from '../../../src/dispatch/plan/model/result-order.js';
 import { newRests } from '../../../src/dispatch/plan/rules/rests.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
+import type { Entry } from '../../../src/dispatch/queue/keyed-entry.js';
+import { KeyedQueue } from '../../../src/dispatch/queue/keyed-queue.js';
 import { deepCopy } from './deep-copy.js';
 
-/** All that a routing queue knows about tasks, in the order in which they came. */
-export const entriesOf = (queue: RoutingQueue): Entry[] => [...Reflect.get(queue, 'entries').values()];
+/** All that a keyed queue knows about tasks, in the order in which they came. */
+export const entriesOf = (queue: KeyedQueue): Entry[] => [...Reflect.get(queue, 'entries').values()];
+
+export const hasKeys = ({ feeds }: PlanState): boolean =>
+  [...feeds.values()].some(({ queue }) => queue instanceof KeyedQueue);
 
 /** The tasks of a queue, in order: first those that were put back, then the others. */
 export function tasksIn(queue: TaskQueue): { lane: readonly Task[]; waiting: readonly Task[] } {
-  if (queue instanceof WindowQueue) {
-    const { lane, waiting } = tasksIn(queue.inner);
-    return { lane, waiting: [...queue.staged.keys(), ...waiting].sort((a, b) => a.id - b.id) };
-  }
-  if (queue instanceof RoutingQueue) {
-    return { lane: [], waiting: entriesOf(queue).flatMap(({ task, state }) => (state === 'out' ? [] : [task])) };
+  if (queue instanceof KeyedQueue) {
+    return { lane: [], waiting: entriesOf(queue).flatMap(({ task, isWaiting }) => (isWaiting ? [task] : [])) };
   }
   const { returned } = queue;
   const tasks = queue.clear();
@@ -35,7 +33,7 @@ export function tasksIn(queue: TaskQueue): { lane: readonly Task[]; waiting: rea
  * the copy as well. Finished attempts are shared: they are replaced, never changed.
  */
 export function copyPlan(state: PlanState): PlanState {
-  if (state.control) return deepCopy(state);
+  if (hasKeys(state)) return deepCopy(state);
   const copies = new Map<Task, Task>();
   const copyTask = (task: Task): Task => {
     const known = copies.get(task);
@@ -95,7 +93,9 @@ export function copyPlan(state: PlanState): PlanState {
   };
   return {
     ...state,
-    policies: [],
+    gates: deepCopy(state.gates),
+    queueTimers: state.queueTimers.copy(),
+    sendTime: { ...state.sendTime },
     rateLimiter: pace,
     workers,
     feeds,

@@ -10,7 +10,6 @@ import {
   leasesOf,
   type Outcomes,
   takeBack,
-  unbegun,
   type WorkerModel,
   workerModel,
 } from './worker-model.js';
@@ -107,7 +106,7 @@ export class CrewModel {
     // Frames sent to a thread that has died in the meantime are lost with it.
     if (worker.phase !== 'gone') worker.down = [...worker.down, { type: 'tasks', held }];
     else if (this.knows) worker.remains = [...worker.remains, ...held];
-    worker.inHand += held[0]?.members?.length ?? held.length;
+    worker.inHand += held.length;
     this.report(worker);
   }
 
@@ -122,8 +121,7 @@ export class CrewModel {
     const worker = this.workers.find((each) => each.id === id && each.linked);
     must(worker !== undefined, 'only a worker that is there is told to give up', () => id);
     const concerned = leasesOf(worker).filter((held) => leases.includes(held.lease) && heeds(held));
-    const isWindow = [...worker.running, ...unbegun(worker)].some((held) => held.members && heeds(held));
-    if ((concerned.length === 0 && !isWindow) || worker.phase === 'gone') return;
+    if (concerned.length === 0 || worker.phase === 'gone') return;
     // With a lease block, running tasks are told at once.
     if (this.knows)
       giveUp(
@@ -204,10 +202,7 @@ export class CrewModel {
       case 'part':
         return this.events.gave(worker, frame.lease, frame.from);
       case 'returned': {
-        const leases = frame.held
-          .flatMap((held) => held.members ?? held)
-          .map(({ lease }) => lease)
-          .reverse();
+        const leases = frame.held.map(({ lease }) => lease).reverse();
         this.tookBack(worker, leases);
         return this.events.returned(worker, leases);
       }

@@ -12,14 +12,12 @@ import { resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-ro
 import { nextReadyTask } from '../../../src/dispatch/plan/rules/ready-tasks.js';
 import { must } from './broken.js';
 import { tasksIn, tasksOf } from './copy-plan.js';
-import { keysOf, permitGateOf, shutGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
 
 /** Checks everything that must hold of the ledger after every event. */
 export function checkPlan(state: PlanState): void {
   const held = new Map<number, number>();
-  for (const worker of state.workers.values())
-    checkWorker(worker, held, state.assigner?.jointLeases(worker.id).length ?? worker.unanswered);
+  for (const worker of state.workers.values()) checkWorker(worker, held);
   for (const feed of state.feeds.values()) {
     checkCounts(feed);
     checkOrder(feed);
@@ -39,12 +37,11 @@ export function checkPlan(state: PlanState): void {
     must(feed.sourceOpen || unsettled > 0, 'a feed is over once nothing of it is left', () => feed.id);
   }
   must(held.size === 0, 'no lease of a feed that is over is open', () => [...held]);
-  if (!state.assigner && !shutGateOf(state) && !permitGateOf(state)) checkLiveness(state);
+  if (state.gates.length === 0) checkLiveness(state);
   checkPast(state);
 }
 
-/** `load` is the number of tasks that the worker has, or of its windows. */
-function checkWorker(worker: WorkerLedger, held: Map<number, number>, load: number): void {
+function checkWorker(worker: WorkerLedger, held: Map<number, number>): void {
   const { openLeases, firstOpenLease, nextLease, unanswered, runsSuspect, abandoned } = worker;
   let answers = 0;
   let suspects = 0;
@@ -72,11 +69,11 @@ function checkWorker(worker: WorkerLedger, held: Map<number, number>, load: numb
     worker: worker.id,
     open: openLeases,
   }));
-  must(suspects === 0 || (load === 1 && runsSuspect), 'a suspect runs alone', () => ({
+  must(suspects === 0 || (unanswered === 1 && runsSuspect), 'a suspect runs alone', () => ({
     worker: worker.id,
     unanswered,
   }));
-  must(!runsSuspect || load === 1, 'a worker is set apart only while it has a suspect', () => ({
+  must(!runsSuspect || unanswered === 1, 'a worker is set apart only while it has a suspect', () => ({
     worker: worker.id,
   }));
 }
@@ -260,7 +257,7 @@ function checkLiveness(state: PlanState): void {
     !state.rateLimiter ||
       maySteal ||
       state.avoiding.size > 0 ||
-      keysOf(state)?.timers.least !== undefined ||
+      state.queueTimers.least !== undefined ||
       state.restingFeeds.size > 0 ||
       (state.wakeAt !== undefined) === isHeldUp ||
       [...state.feeds.values()].some((feed) => feed.isCoalescing),

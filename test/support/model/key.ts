@@ -3,9 +3,7 @@ import type { PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import type { Books } from './books.js';
 import { endsOf, tasksIn } from './copy-plan.js';
-import { keysOf, permitGateOf, shutGateOf } from './policies.js';
 import type { TaskScript } from './script.js';
-import { keyOfWindows } from './window-model.js';
 import type { Answer, Held, WorkerModel } from './worker-model.js';
 import type { World } from './world.js';
 
@@ -54,9 +52,8 @@ export function keyOf(world: World): string {
   for (const worker of workers) key += keyOfWorker(worker, plan.workers.get(worker.id)?.firstOpenLease ?? 0, rank);
   for (const { id, worker, failures, waiting } of crew.slots)
     key += `@${id}${worker ?? '-'},${failures}${when(waiting, 'w')}`;
-  if (keysOf(plan)) key += world.routing.keyOf(plan);
-  if (plan.assigner) key += keyOfWindows(plan);
-  if (plan.control) key += `${when(!!shutGateOf(plan), 'G')}${permitGateOf(plan)?.asked.toSorted()}`;
+  key += world.keys.keyOf(plan);
+  key += when(plan.gates.length > 0, 'G');
   for (const task of timers) key += `t${rank[task]}`;
   return key;
 }
@@ -78,11 +75,9 @@ function keyOfFates({ fates, scripts }: Books): string {
 }
 
 function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[], isShared: boolean): string {
-  const keyOfTask = ({ id, feed, attempts, losses, suspect, value, several, history, failedWindows }: Task): string => {
+  const keyOfTask = ({ id, feed, attempts, losses, suspect, value, several, history }: Task): string => {
     const begun = books.begun[id] ? '' : id > (books.latest[feed] ?? -1) ? 'n' : 'v';
-    const failedOn = [...(failedWindows ?? []), ...((attempts > losses && history) || [])].map(
-      ({ workerId }) => workerId,
-    );
+    const failedOn = ((attempts > losses && history) || []).map(({ workerId }) => workerId);
     return `${rank[id]}${(value as TaskScript).name}${attempts}${losses}${failedOn}${begun}${'z'.repeat(books.restsOf(id))}${when(suspect, 's')}${several ? `g${several.allowed}.${several.received}.${several.delivered}` : ''},`;
   };
   const { rateLimiter, now, wakeAt, reviewAt } = state;
@@ -137,7 +132,7 @@ function keyOfWorker(worker: WorkerModel, base: number, rank: (number | undefine
   const keyOfHeld = (held: readonly (Held | Answer)[]): string => {
     let key = '';
     for (const each of held) {
-      key += `${each.lease - base}${rank[each.task] ?? 'x'}${each.script.name}${each.attempt}${when(each.suspect, 's')}${when(each.told, 't')}${when(!!each.rests, 'z')}${each.credit}.${each.sent}.${each.skips}${each.members?.length ?? ''},`;
+      key += `${each.lease - base}${rank[each.task] ?? 'x'}${each.script.name}${each.attempt}${when(each.suspect, 's')}${when(each.told, 't')}${when(!!each.rests, 'z')}${each.credit}.${each.sent}.${each.skips},`;
     }
     return key;
   };

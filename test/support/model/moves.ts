@@ -1,10 +1,7 @@
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
-import { withFirstLeases } from '../../../src/dispatch/plan/policies/joint-leases.js';
-import type { Policy } from '../../../src/dispatch/plan/policies/policy.js';
 import { must } from './broken.js';
-import { tasksOf } from './copy-plan.js';
+import { hasKeys } from './copy-plan.js';
 import type { PlaceModel } from './crew-model.js';
-import { ShutGate, shutGateOf } from './policies.js';
 import { arrive, boot, canEnd, canGive, die, finish, flush, give, hangs, type WorkerModel } from './worker-model.js';
 import type { World } from './world.js';
 import { checkWorld } from './world-checks.js';
@@ -35,7 +32,7 @@ export type Move =
     }
   | { readonly type: 'task-ends' | 'task-gives'; readonly worker: number; readonly place: number }
   | { readonly type: 'worker-dies'; readonly worker: number; readonly unheard: number }
-  | { readonly type: 'retry-due' | 'outcome-arrives'; readonly task: number }
+  | { readonly type: 'retry-due'; readonly task: number }
   | { readonly type: 'replacement-starts'; readonly place: number }
   | {
       readonly type:
@@ -78,7 +75,6 @@ const KINDS: Record<Kind, true> = {
   'has-served': true,
   'idles-too-long': true,
   'retry-due': true,
-  'outcome-arrives': true,
   'gate-shuts': true,
   'gate-opens': true,
   'replacement-starts': true,
@@ -129,7 +125,7 @@ export function dueMoves(world: World): Move[] {
   for (const task of world.timers) moves.push({ type: 'retry-due', task });
   for (const { id, waiting } of world.crew.slots) if (waiting) moves.push({ type: 'replacement-starts', place: id });
   if (world.plan.wakeAt !== undefined) moves.push({ type: 'pool-wakes' });
-  if (shutGateOf(world.plan)) moves.push({ type: 'gate-opens' });
+  if (world.plan.gates.length > 0) moves.push({ type: 'gate-opens' });
   if (world.plan.paused) moves.push({ type: 'pool-resumes' });
   if (!world.ending && world.feeds.every(({ phase }) => phase === 'ended')) moves.push({ type: 'pool-closes' });
   return moves;
@@ -154,11 +150,9 @@ export function mishaps(world: World): Move[] {
       moves.push({ type: 'task-cancelled', feed: id, index });
   }
   if (!world.script.mission && !world.ending) moves.push({ type: 'pool-closes' });
-  if (world.budget.moments > 0 && (world.plan.rateLimiter?.count || world.plan.control))
+  if (world.budget.moments > 0 && (world.plan.rateLimiter?.count || hasKeys(world.plan)))
     moves.push({ type: 'time-passes' });
-  if (world.budget.gates > 0 && !world.finished && !shutGateOf(world.plan)) moves.push({ type: 'gate-shuts' });
-  if (world.budget.shares > 0)
-    for (const task of world.routing.unbegun(tasksOf(world.plan))) moves.push({ type: 'outcome-arrives', task });
+  if (world.budget.gates > 0 && !world.finished && world.plan.gates.length === 0) moves.push({ type: 'gate-shuts' });
   if (world.budget.newRates > 0 && !world.finished) moves.push({ type: 'rate-changes' });
   if (world.budget.outages > 0 && world.plan.totals.queued > 0) moves.push({ type: 'outage-lasts' });
   // A mission may still pause after its scheduler has ended.
@@ -191,8 +185,7 @@ const abandonedBy = ({ plan }: World, worker: number): number[] => [
 function timeIsUp({ plan, script }: World, { id, running }: WorkerModel, which: 'due' | 'possible'): Move[] {
   const ledger = plan.workers.get(id);
   if (!ledger || ledger.isTerminating) return [];
-  const seen = withFirstLeases(plan, ledger);
-  const timeout = (lease: number): number | undefined => taskOf(seen, lease)?.timeout;
+  const timeout = (lease: number): number | undefined => taskOf(ledger, lease)?.timeout;
   const limited = running.filter(({ lease }) => timeout(lease) !== undefined);
   const stuck = limited.filter(hangs);
   if (script.running === 'known') {
@@ -283,16 +276,12 @@ export function make(world: World, move: Move): void {
     case 'retry-due':
       world.retryDue(move.task);
       break;
-    case 'outcome-arrives':
-      world.budget.shares--;
-      world.share(move.task);
-      break;
     case 'gate-shuts':
       world.budget.gates--;
-      world.changePolicies(() => ({ type: 'policy-added', policy: new ShutGate() }));
+      world.toggleGate();
       break;
     case 'gate-opens':
-      world.changePolicies((plan) => ({ type: 'policy-removed', policy: shutGateOf(plan) as Policy }));
+      world.toggleGate();
       break;
     case 'replacement-starts':
       world.crew.refill(world.crew.slots.find(({ id }) => id === move.place) as PlaceModel);

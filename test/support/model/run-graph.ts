@@ -2,6 +2,7 @@ import type { KeyAndPriority, Task } from '../../../src/base/contract/task.js';
 import { NO_KEY } from '../../../src/base/task-marks.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 import { checkPoolOptions } from '../../../src/pool/options/check-options.js';
+import { keyRulesOf } from '../../../src/pool/options/key-option-rules.js';
 import type { Ending, PoolCore } from '../../../src/pool/pool-types.js';
 import { createPool } from '../../../src/pool/topology.js';
 import { orderedSink } from '../../../src/results/ordered-sink.js';
@@ -147,7 +148,7 @@ function openStream(core: PoolCore, plan: GraphPlan, around: Around): Promise<Ou
       maxAttempts: MAX_LOSSES,
       timeout,
       retryAfter: (task, thrown) => retryAfter({ attempts: ATTEMPTS, delay }, task, thrown),
-      queue: { ranked, keyed, ordered },
+      queue: { ranked, keyRules: keyed ? keyRulesOf({}) : undefined, ordered },
       marks: keyed || ranked ? (values) => (values as Node[]).map(mark) : undefined,
       signal: undefined,
       isMission: false,

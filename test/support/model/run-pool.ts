@@ -226,7 +226,7 @@ function openStream(core: PoolCore, plan: StreamPlan, around: Around): { over: P
       maxAttempts: plan.maxAttempts,
       timeout: plan.timeout,
       retryAfter: (task, thrown) => retryAfter(plan.retry, task, thrown),
-      queue: { ranked: false, keyed: false, ordered: false },
+      queue: { ranked: false, keyRules: undefined, ordered: false },
       marks: undefined,
       signal: undefined,
       isMission: around.isMission,

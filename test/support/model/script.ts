@@ -1,6 +1,6 @@
 import type { Rerun } from '../../../src/base/contract/pool-options.js';
 import type { Marks } from '../../../src/base/contract/task.js';
-import type { Routing } from '../../../src/base/contract/task-queue.js';
+import type { KeyRules } from '../../../src/base/contract/task-queue.js';
 
 /** What one task does. It is the same on every path through a world. */
 export interface TaskScript {
@@ -16,20 +16,16 @@ export interface TaskScript {
   readonly rests?: number;
   /** The task ignores the request to give up. */
   readonly deaf: boolean;
-  /** In a window, it fails with an error in place of its result. Otherwise the whole window throws. */
-  readonly failsAlone?: boolean;
   /** Number of attempts that the retry rule allows. */
   readonly allowed: number;
   /** Number of results that the task sends one by one; undefined: it has one result, which comes with its answer. */
   readonly results: number | undefined;
-  /** Its key, affinity, id and priority, if its feed has `routing`. */
+  /** Its key and priority, if its feed has `keyRules`. */
   readonly marks?: Partial<Marks>;
   /** In a batch, it loses an attempt with its worker and becomes no suspect, as on a lost host. */
   readonly isTiny?: boolean;
   /** An earlier controller has made an attempt, which failed. */
   readonly isInherited?: boolean;
-  /** It is parked once, until its permit comes. */
-  readonly needsPermit?: boolean;
 }
 
 /** One stream of tasks. */
@@ -59,9 +55,7 @@ export interface FeedScript {
   readonly cancelsAfter: number;
   /** Number of tasks that may be cancelled one by one. */
   readonly taskCancels: number;
-  readonly routing?: Routing;
-  /** As among calls, a cancelled task goes on while its duplicates wait for it. */
-  readonly sparesLeaders?: boolean;
+  readonly keyRules?: KeyRules;
 }
 
 /** A small world: its workers and feeds, and what may go wrong. */
@@ -73,8 +67,6 @@ export interface WorldScript {
   readonly batch: 'auto' | number;
   /** A stream that is alone gets long batches. */
   readonly ownsWorkers?: boolean;
-  /** Set if the workers have a batch solver. */
-  readonly window?: { readonly size: number; readonly withinMs: number };
   readonly feeds: readonly FeedScript[];
   /** There is one feed and the pool ends with it; otherwise the pool may be closed at any time. */
   readonly mission: boolean;
@@ -110,10 +102,8 @@ export interface WorldScript {
   readonly sendMs: number;
   /** How often a worker may get other labels. */
   readonly relabels: number;
-  /** How often a policy may hold all tasks back. It is removed at some time. */
+  /** How often a gate may hold all tasks back. It is removed at some time. */
   readonly gates: number;
-  /** How often another controller may bring the outcome of an id. */
-  readonly shares: number;
 }
 
 export const task = (name: string, more: Partial<TaskScript> = {}): TaskScript => ({
@@ -169,6 +159,5 @@ export const world = (feeds: readonly FeedScript[], more: Partial<WorldScript> =
   sendMs: 0,
   relabels: 0,
   gates: 0,
-  shares: 0,
   ...more,
 });

@@ -17,14 +17,10 @@ export interface Held {
   readonly skips: number;
   /** This run ends in a `RetryAfterError`. */
   readonly rests?: boolean;
-  /** Set if this stands for a window: its tasks. */
-  readonly members?: readonly Held[];
 }
 
 export interface Answer extends Held {
   readonly failed: boolean;
-  /** Its window has failed as a whole. */
-  readonly isSplit?: boolean;
 }
 
 export type Down =
@@ -180,23 +176,12 @@ export function finish(worker: WorkerModel, place: number, concurrency: number):
   const held = worker.running[place];
   if (!held) return;
   worker.running = worker.running.filter((_, i) => i !== place);
-  worker.outbox = [...worker.outbox, ...answersOf(held)];
+  worker.outbox = [...worker.outbox, { ...held, failed: fails(held) || !!held.rests || (held.told && left(held) > 0) }];
   begin(worker, concurrency);
-  // The link reports each window in a frame of its own.
-  if (worker.running.length > 0) return held.members && flush(worker);
+  if (worker.running.length > 0) return;
   worker.idle = true;
   flush(worker);
   leaveWhenTold(worker);
-}
-
-function answersOf(held: Held): Answer[] {
-  const { members, told } = held;
-  if (!members) return [{ ...held, failed: fails(held) || !!held.rests || (told && left(held) > 0) }];
-  return members.map((each) => ({
-    ...each,
-    failed: fails(each) || !!each.rests,
-    isSplit: members.length > 1 && fails(held),
-  }));
 }
 
 /** Sends the outcomes before the batch is finished. */
@@ -228,7 +213,6 @@ export function unbegun({ down, pending, remains }: WorkerModel): Held[] {
 export function takeBack(worker: WorkerModel, count: number): number[] {
   const leases = unbegun(worker)
     .slice(-count)
-    .flatMap((held) => held.members ?? held)
     .map(({ lease }) => lease)
     .reverse();
   const keep = (held: readonly Held[]): Held[] => held.filter(({ lease }) => !leases.includes(lease));
@@ -250,7 +234,7 @@ export function leasesOf({ down, pending, running, outbox, up, remains }: Worker
     if (frame.type === 'outcomes') all.push(...frame.answers);
     else if (frame.type === 'returned') all.push(...frame.held);
   }
-  return all.some(({ members }) => members) ? all.flatMap((held) => held.members ?? held) : all;
+  return all;
 }
 
 /** Begins pending tasks. A task that was given up while it waited is answered when its turn comes. */

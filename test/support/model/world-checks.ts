@@ -35,7 +35,7 @@ export function checkVerdict({ said, feeds, plan, books, timers, workers, crew }
 /** Checks what must hold between two steps. */
 export function checkWorld(world: World): void {
   checkLeases(world);
-  if (!world.plan.assigner) checkNobodyWaits(world);
+  checkNobodyWaits(world);
   checkRetried(world);
   for (const { id, script, backlog, cut, early, untold } of world.feeds) {
     const entry = world.plan.feeds.get(id);
@@ -118,10 +118,6 @@ function checkLeases({ workers, plan, script: { echoes } }: World): void {
       'what the ledger says a worker has, it has',
       facts,
     );
-    must(
-      suspects === 0 || (plan.assigner?.jointLeases(id) ?? held).length === 1,
-      'a suspect has nobody beside it',
-      facts,
-    );
+    must(suspects === 0 || held.length === 1, 'a suspect has nobody beside it', facts);
   }
 }

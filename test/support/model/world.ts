@@ -7,14 +7,11 @@ import type {
   Command,
   FailedAnswer,
   PlanEvent,
-  WindowRetries,
 } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { taskOf } from '../../../src/dispatch/plan/model/leases.js';
 import { newPlanState, type PlanState } from '../../../src/dispatch/plan/model/plan-state.js';
 import { hasAbandoned, isQuiet, wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
-import { windowRetries } from '../../../src/dispatch/plan/policies/joint-leases.js';
-import type { PolicyNote } from '../../../src/dispatch/plan/policies/policy.js';
 import { record } from '../../../src/dispatch/plan/record.js';
 import { hasAmpleRoom } from '../../../src/dispatch/plan/rules/batch-size.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
@@ -25,15 +22,14 @@ import { checkAnswers } from './answers.js';
 import { blameFor, chargedOf, checkBlame } from './blame.js';
 import { Books } from './books.js';
 import { must } from './broken.js';
-import { copyPlan, tasksOf } from './copy-plan.js';
+import { copyPlan, hasKeys, tasksOf } from './copy-plan.js';
 import { CrewModel, type CrewModelEvents, type LossModel } from './crew-model.js';
 import { deepCopy } from './deep-copy.js';
 import { type FeedModel, feedModel } from './feed-model.js';
 import { checkPlan } from './invariants.js';
-import { keysOf, permitGateOf, policiesOf } from './policies.js';
-import { marksOf, RoutingBooks } from './routing-books.js';
+import { KeyBooks, marksOf } from './key-books.js';
 import type { FeedScript, TaskScript, WorldScript } from './script.js';
-import { asWindow, checkWindows } from './window-model.js';
+import { ShutGate } from './shut-gate.js';
 import type { Outcomes, WorkerModel } from './worker-model.js';
 import { checkVerdict } from './world-checks.js';
 
@@ -58,7 +54,6 @@ export type Budget = Pick<
   | 'outages'
   | 'relabels'
   | 'gates'
-  | 'shares'
 >;
 
 /**
@@ -71,7 +66,7 @@ export class World implements CrewModelEvents {
   readonly budget: { -readonly [Mishap in keyof Budget]: number };
   plan: PlanState;
   books: Books;
-  routing: RoutingBooks;
+  keys: KeyBooks;
   readonly feeds: FeedModel[];
   /** Tasks that wait for their retry. */
   timers: number[] = [];
@@ -102,7 +97,6 @@ export class World implements CrewModelEvents {
       outages,
       relabels,
       gates,
-      shares,
       workers,
       atFirst,
       running,
@@ -112,7 +106,7 @@ export class World implements CrewModelEvents {
       ? from.plan
       : newPlanState({ ...script, stopTimeout: LIMIT_MS, grace: LIMIT_MS, canSeeRunning: running === 'known' });
     this.books = from ? from.books : new Books();
-    this.routing = from ? from.routing : new RoutingBooks(script);
+    this.keys = from ? from.keys : new KeyBooks(script);
     this.isOwner = !from;
     this.feeds = from ? from.feeds.map((feed) => ({ ...feed })) : script.feeds.map((feed, i) => feedModel(i + 1, feed));
     this.budget = from
@@ -130,7 +124,6 @@ export class World implements CrewModelEvents {
           outages,
           relabels,
           gates,
-          shares,
         };
     this.crew = new CrewModel({ min: atFirst, max: workers }, running === 'known', this, from?.crew);
     if (from) this.copyRest(from);
@@ -164,18 +157,11 @@ export class World implements CrewModelEvents {
       const events = this.events.splice(0);
       const checks = events.flatMap((each) => (each.type === 'answered' ? [checkAnswers(this.plan, each)] : []));
       const state = this.plan;
-      const parked = permitGateOf(state)?.asked ?? [];
-      const known = parked.length;
       const avoiding = [...state.avoiding.values()].flatMap(({ tasks }) => [...tasks]);
       const commands = plan(state, events);
-      // A permit comes as a retry does. The slot that its task did not take is offered again.
-      for (const task of parked.slice(known)) {
-        this.timers.push(task);
-        this.events.push({ type: 'woken' });
-      }
       checkPlan(state);
-      const executed = this.executed(state, commands);
-      for (const check of checks) check(executed);
+      if (hasKeys(state)) this.keys.enter(state, commands);
+      for (const check of checks) check(commands);
       for (const command of commands) {
         this.books.enter(state, command);
         // A retry that waits for another worker has no timer.
@@ -192,15 +178,15 @@ export class World implements CrewModelEvents {
     feed.phase = 'open';
     feed.member = 'busy';
     const { maxUnsettled, resultCapacity, maxAttempts, limit, rerun, ordered } = feed.script;
-    const queueKind = { ranked: false, keyed: false, ordered, routing: feed.script.routing };
+    this.own();
+    const queueKind = { ranked: false, ordered, keyRules: feed.script.keyRules };
     const hasTimeouts = limit === 'limited';
     const timeout = hasTimeouts ? LIMIT_MS : undefined;
     this.dispatch({
       type: 'feed-opened',
       feed: {
         id,
-        queue: makeQueue(queueKind),
-        queueKind,
+        queue: makeQueue(queueKind, this.plan),
         maxUnsettled,
         resultCapacity,
         maxAttempts,
@@ -252,27 +238,16 @@ export class World implements CrewModelEvents {
   cancelTask(id: number, index: number): void {
     this.feed(id).cancelsLeft--;
     this.own();
-    const task = tasksOf(this.plan).find((each) => each.feed === id && each.index === index);
-    if (task && this.feed(id).script.sparesLeaders && keysOf(this.plan)?.spares(task))
-      return this.dispatch({ type: 'leader-spared', task, reason: 'cancelled' });
     this.dispatch({ type: 'tasks-cancelled', feed: id, indices: [index], reason: 'cancelled', at: 0 });
     const left = tasksOf(this.plan).filter((task) => task.feed === id && task.index === index);
     must(left.length === 0, 'a task that is cancelled has its outcome, and so have its children', () => left);
   }
 
-  /** Another controller has the outcome of a task that waits. */
-  share(id: number): void {
+  /** Adds a gate that holds all tasks back, or removes it. */
+  toggleGate(): void {
     this.own();
-    const open = tasksOf(this.plan);
-    const task = open.find((each) => each.id === id) as Task;
-    this.routing.owe(open, task, 'shared');
-    this.dispatch({ type: 'outcome-shared', task, outcome: { worker: 0, value: 'shared' } });
-  }
-
-  /** Adds or removes a policy. */
-  changePolicies(note: (plan: PlanState) => PolicyNote): void {
-    this.own();
-    record(this.plan, note(this.plan));
+    const [gate] = this.plan.gates;
+    record(this.plan, gate ? { type: 'gate-removed', gate } : { type: 'gate-added', gate: new ShutGate() });
     this.dispatch({ type: 'woken' });
   }
 
@@ -319,8 +294,7 @@ export class World implements CrewModelEvents {
   act({ expired, unresponsive }: TimeoutScanResult): void {
     for (const { worker, lease, task, ranMs } of expired) {
       const retryAfterMs = this.retryAfter(task);
-      const retries = this.retriesOf(worker, lease);
-      this.dispatch({ type: 'timed-out', worker, lease, error: TIMED_OUT, retryAfterMs, retries, ranMs, at: 0 });
+      this.dispatch({ type: 'timed-out', worker, lease, error: TIMED_OUT, retryAfterMs, ranMs, at: 0 });
     }
     for (const { worker } of unresponsive) {
       this.dispatch({ type: 'worker-ending', worker });
@@ -398,18 +372,8 @@ export class World implements CrewModelEvents {
     }
   }
 
-  /** Checks the commands of a plan. Returns them without the outcomes of duplicates. */
-  private executed(state: PlanState, commands: readonly Command[]): readonly Command[] {
-    if (state.assigner) return checkWindows(state, this.script, this.books, commands);
-    return keysOf(state) ? this.routing.enter(state, commands) : commands;
-  }
-
   private settleAnswers(worker: number, { answers }: Outcomes): void {
     const first = (answers[0] as Outcomes['answers'][number]).lease;
-    if (answers[0]?.isSplit) {
-      const retries = this.retriesOf(worker, first);
-      return this.dispatch({ type: 'window-failed', worker, first, ranMs: this.script.taskMs, retries });
-    }
     const contiguous = answers.every(({ lease }, i) => lease === first + i);
     const failures: FailedAnswer[] = [];
     const children: Children[] = [];
@@ -443,18 +407,12 @@ export class World implements CrewModelEvents {
     this.dispatch({ type: 'taken-back', worker, leases: [...leases] });
   }
 
-  private retriesOf(worker: number, first: LeaseId): WindowRetries {
-    this.own();
-    return windowRetries({ state: this.plan, retryAfter: (task) => this.retryAfter(task) }, worker, first, FAILED);
-  }
-
   private retryAfter({ attempts, losses, feed, value }: Task): number | undefined {
     if (attempts + 1 - losses >= (value as TaskScript).allowed) return undefined;
     return this.feed(feed).script.retry === 'at once' ? 0 : 1;
   }
 
   private start(): void {
-    for (const policy of policiesOf(this.script)) record(this.plan, { type: 'policy-added', policy });
     this.crew.start(this.script.coldStart);
     if (this.script.mission) this.open(1);
   }
@@ -463,7 +421,7 @@ export class World implements CrewModelEvents {
     if (this.isOwner) return;
     this.plan = copyPlan(this.plan);
     this.books = new Books(this.books);
-    if (this.script.feeds.some(({ routing }) => routing)) this.routing = deepCopy(this.routing);
+    if (this.script.feeds.some(({ keyRules }) => keyRules)) this.keys = deepCopy(this.keys);
     this.isOwner = true;
   }
 
@@ -496,11 +454,7 @@ export class World implements CrewModelEvents {
         record(this.plan, { type: 'sending', tasks, at: this.plan.now });
         this.pass(sendMs);
         record(this.plan, { type: 'sent', feed, count: tasks.length, copyingMs: sendMs, at: this.plan.now });
-        return this.crew.send(command.worker, this.plan.assigner ? [asWindow(held)] : held);
-      }
-      case 'cancel-leader': {
-        const { task, reason } = command;
-        return this.dispatch({ type: 'tasks-cancelled', feed: task.feed, indices: [task.index], reason, at: 0 });
+        return this.crew.send(command.worker, held);
       }
       case 'credit':
         return this.crew.credit(command.worker, command.lease, command.until);
@@ -547,8 +501,8 @@ export class World implements CrewModelEvents {
         return;
       case 'forget-retry':
         if (this.feed(command.task.feed).script.retry === 'at once') return;
-        // The plan itself keeps the times of rests and of windows.
-        if (this.plan.assigner || (command.task.value as TaskScript).rests) return this.forgetTimer(command.task);
+        // The plan itself keeps the times of rests.
+        if ((command.task.value as TaskScript).rests) return this.forgetTimer(command.task);
         // A task with a key still waits after its delay, until its worker has given it up.
         must(
           command.task.key !== NO_KEY || this.timers.includes(command.task.id),

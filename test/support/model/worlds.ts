@@ -8,9 +8,6 @@ const moved = task('m', { marks: { transfer: [new ArrayBuffer(2 ** 17)] } });
 const failsOnce = { failures: 1, allowed: 2 };
 const failsForGood = { failures: 2, allowed: 2 };
 
-const twins = ['x', 'y'].map((name) => task(name, { marks: { id: 'same' } }));
-const routing = { concurrency: 1, rate: undefined, fair: false, patience: 10 };
-
 const limited = { limit: 'limited' } as const;
 const hangs = task('b', { hangs: 1 });
 const deaf = task('x', { hangs: 1, deaf: true });
@@ -102,18 +99,7 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     world([feed([task('a', { isInherited: true, failures: 2, allowed: 3 }), b])]),
     100,
   ],
-  ['a policy holds all tasks back for a while', world([feed([parent, b], { mayCancel: true })], { gates: 1 }), 100],
-  ['a task is parked for a permit', world([feed([task('a', { needsPermit: true }), b], { taskCancels: 1 })]), 100],
-  [
-    'a cancelled task goes on for its duplicate',
-    world([feed(twins, { routing, taskCancels: 2, sparesLeaders: true })], { workers: 1 }),
-    100,
-  ],
-  [
-    'another controller has the outcome of an id',
-    world([feed([b, ...twins], { routing })], { workers: 1, shares: 1 }),
-    85,
-  ],
+  ['a gate holds all tasks back for a while', world([feed([parent, b], { mayCancel: true })], { gates: 1 }), 100],
   ['a task is tried again', world([feed([parent, task('b', failsOnce), c])]), 780],
   ['a parent is tried again', world([feed([{ ...parent, ...failsOnce }, b])], { losses: 1 }), 3300],
   ['a task fails for good', world([feed([parent, task('b', failsForGood), c])], { batch: 2 }), 3200],

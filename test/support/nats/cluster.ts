@@ -26,7 +26,7 @@ interface Jsz {
   readonly account_details?: { readonly stream_detail?: { name: string; cluster?: { leader?: string } }[] }[];
 }
 
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 const JOIN_MS = 15_000;
 const EVERY_MS = 50;
 
@@ -103,8 +103,8 @@ ${config}`,
 
 /** Polls until the cluster has reached a state by itself, because no event reports it. */
 async function within<V>(what: string, look: () => Promise<V | undefined>): Promise<V> {
-  const found = await soon(PATIENCE_MS, look);
-  if (found === undefined) throw new Error(`${what}: not within ${PATIENCE_MS / 1000} s`);
+  const found = await soon(TIMEOUT_MS, look);
+  if (found === undefined) throw new Error(`${what}: not within ${TIMEOUT_MS / 1000} s`);
   return found;
 }
 

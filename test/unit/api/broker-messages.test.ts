@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { type Outcome, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { exposeBatchSolver, type TaskContext } from 'rearguard/worker';
+import type { TaskContext } from 'rearguard/worker';
 import { concat, from, lastValueFrom, map, NEVER, Observable, range, Subject, toArray } from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
@@ -58,22 +58,6 @@ describe('payload', () => {
       { status: 'done', value: 6 },
     ]);
     for (const [at, { task }] of outcomes.entries()) expect(task).toBe(messages[at]);
-  });
-
-  it('shares a window with the tasks of other streams, grouped by what travels', async () => {
-    const worker = exposeBatchSolver((tasks: readonly number[]) => tasks.map(() => tasks.toSorted().join()));
-    const pool = openPool(worker, { size: 1, window: { size: 4, by: (n: number) => n % 2 } });
-    const deadLetters = { next: vi.fn() };
-    const plain = collect(pool.solve([1, 2]));
-    const parsed = collect(
-      pool.solve(['3', '4', '?'].map(messageOf), { payload: ({ data }) => JSON.parse(data), deadLetters }),
-    );
-    await settle(pool.close());
-    expect([plain.values.sort(), parsed.values.sort()]).toEqual([
-      ['1,3', '2,4'],
-      ['1,3', '2,4'],
-    ]);
-    expect(deadLetters.next).toHaveBeenCalledOnce();
   });
 
   it('is what counts against the limits of bytes', async () => {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type DeadLetter, drainOnSignals, openPool, PoolClosedError, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
@@ -62,18 +62,6 @@ describe('a task that fails when a signal comes', () => {
     await expect(end).rejects.toMatchObject({ givenUp: ['a'] });
     expect(outcomes).toMatchObject([{ status: 'cancelled', reason: expect.any(PoolClosedError) }]);
     await pool.close();
-  });
-
-  it('is cancelled in a window too', async () => {
-    const pool$ = workerPool({
-      scheduler: ['a'],
-      worker: inlineBatchWorker<string, string>(interrupted),
-      ...FAIL_IF_INTERRUPTED,
-      window: { size: 2 },
-      deadLetters: () => expect.unreachable(),
-    });
-    drainOnSignals(pool$, { signals });
-    await expect(lastValueFrom(pool$)).rejects.toMatchObject({ failed: 0, givenUp: ['a'] });
   });
 
   it('gives its own error to a call, whose caller decides', async () => {

@@ -18,7 +18,7 @@ function service() {
   return { begun, solve };
 }
 
-function open(solve: Solve<string, string>, options: OpenPoolOptions<string> = {}): Pool<string, string> {
+function open(solve: Solve<string, string>, options: OpenPoolOptions = {}): Pool<string, string> {
   vi.useFakeTimers({ now: 0 });
   const pool = openPool(inlineWorker(solve), { size: 1, ...options });
   onTestFinished(async () => {
@@ -36,12 +36,11 @@ function open(solve: Solve<string, string>, options: OpenPoolOptions<string> = {
 const key = (task: string) => task[0];
 
 describe('RetryAfterError', () => {
-  test.each<[string, OpenPoolOptions<string>, SolveOptions<string, string>]>([
+  test.each<[string, OpenPoolOptions, SolveOptions<string, string>]>([
     ['that wait in the queue', { batch: 1 }, {}],
     ['that wait in its worker', { batch: 10 }, {}],
     ['for which its worker has room', { batch: 10, concurrency: 4 }, {}],
     ['with priorities', { batch: 10 }, { priority: () => 1 }],
-    ['with ids', { batch: 10 }, { id: (task) => task }],
     ['under a rate', { rate: { limit: 100, perMs: 10 } }, {}],
     ['of an elastic crew', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
   ])('costs no attempt, and rests the tasks of its stream %s, but no other stream', async (_which, ofPool, options) => {
@@ -69,28 +68,15 @@ describe('RetryAfterError', () => {
   test('of a call without a key rests all such calls, even if it is cancelled', async () => {
     const { begun, solve } = service();
     const pool = open(solve);
-    await settled(pool.run('w', { id: 'w' }));
+    await settled(pool.run('w'));
     const controller = new AbortController();
     const first = pool.run('a!', { signal: controller.signal }).catch((reason) => reason);
     await pass(100);
     controller.abort('gone');
     expect(await first).toBe('gone');
     expect(vi.getTimerCount()).toBe(0);
-    await settled(pool.run('b'), pool.run('c', { priority: 1 }), pool.run('d', { id: 'd' }), pool.run('k', { key: 1 }));
+    await settled(pool.run('b'), pool.run('c', { priority: 1 }), pool.run('d'), pool.run('k', { key: 1 }));
     expect(begun.sort()).toEqual(['a!@0', 'b@1', 'c@1', 'd@1', 'k@0', 'w@0']);
-  });
-
-  test.each([
-    [{}, { id: 'b' }],
-    [{}, { affinity: 'b' }],
-    [{ id: 'a' }, {}],
-  ])('of a call with %o also rests the first call with %o', async (ofFirst, ofSecond) => {
-    const { begun, solve } = service();
-    const pool = open(solve);
-    const first = pool.run('a!', ofFirst);
-    await pass(100);
-    await settled(first, pool.run('b', ofSecond));
-    expect(begun.sort()).toEqual(['a!@0', 'a!@1', 'b@1']);
   });
 
   test('of a call with a key rests no other calls', async () => {
@@ -98,13 +84,7 @@ describe('RetryAfterError', () => {
     const pool = open(solve);
     const first = pool.run('a1!', { key: 'a' });
     await pass(100);
-    await settled(
-      first,
-      pool.run('a2', { key: 'a' }),
-      pool.run('b', { key: 'b' }),
-      pool.run('c', { id: 'c' }),
-      pool.run('d'),
-    );
+    await settled(first, pool.run('a2', { key: 'a' }), pool.run('b', { key: 'b' }), pool.run('c'), pool.run('d'));
     expect(begun.sort()).toEqual(['a1!@0', 'a1!@1', 'a2@1', 'b@0', 'c@0', 'd@0']);
   });
 

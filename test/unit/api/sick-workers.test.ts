@@ -1,5 +1,5 @@
 import { type DeadLetter, openPool, type Pool, type PoolOptions, type SolveOptions } from 'rearguard';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { RetryAfterError } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
@@ -38,9 +38,7 @@ afterEach(async () => {
 
 function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => undefined): Pool<number, unknown> {
   const hooks = { setup: () => ++started && setup() };
-  const worker = options.window
-    ? inlineBatchWorker((tasks: number[], context) => tasks.map(async (task) => solve(task, context)), hooks)
-    : inlineWorker(solve, hooks);
+  const worker = inlineWorker(solve, hooks);
   pools.push(openPool(worker, options));
   return pools.at(-1) as Pool<number, unknown>;
 }
@@ -62,9 +60,7 @@ const firstIsSick =
 const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>][] = [
   ['batches', { batch: 8 }, {}],
   ['order and keys', {}, { ordered: true, key: (task) => task % 7 }],
-  ['affinity', {}, { affinity: (task) => task % 5 }],
   ['concurrency', { concurrency: 3 }, {}],
-  ['windows', { window: { size: 4 } }, {}],
 ];
 
 describe('a sick worker', () => {
@@ -74,22 +70,9 @@ describe('a sick worker', () => {
     ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, perMs: 30 } } }],
   ])('fails no task, and is replaced: %s', async (_, ofPool, ofStream) => {
     const pool = open(firstIsSick(10), { size: 4, ...ofPool });
-    expect((await solveAll(pool, ofPool.window ? 120 : 60, { retry, ...ofStream })).failed).toEqual([]);
+    expect((await solveAll(pool, 60, { retry, ...ofStream })).failed).toEqual([]);
     expect(started).toBe(5);
     expect(warnings).toEqual([expect.stringMatching(/worker 1 is replaced.*Error: no/)]);
-  });
-
-  it('does not get a window again that it has failed as a whole', async () => {
-    const seen: number[] = [];
-    const worker = inlineBatchWorker((tasks: number[], { workerId }) => {
-      if (workerId === 1) fail(seen.push(...tasks));
-      return sleep(10).then(() => tasks);
-    });
-    const pool = openPool(worker, { size: 3, window: { size: 4 } });
-    pools.push(pool);
-    expect((await solveAll(pool, 80, { retry })).failed).toEqual([]);
-    expect(seen).toEqual([...new Set(seen)]);
-    expect(warnings).toEqual([expect.stringContaining('worker 1 is replaced')]);
   });
 
   it('fails no task while the others have long ones', async () => {
@@ -141,13 +124,6 @@ describe('a healthy worker', () => {
       { retry },
     );
     expect([started, warnings]).toEqual([4, []]);
-  });
-
-  it('stays if all tasks of one window fail', async () => {
-    const solve: Solver = (task, { workerId }) =>
-      workerId === 1 && task < 50 ? fail() : sleep(workerId === 1 ? 100 : 10);
-    expect((await solveAll(open(solve, { size: 2, window: { size: 50 } }), 150, { retry })).failed).toEqual([]);
-    expect(started).toBe(2);
   });
 
   it('stays if it asks to run tasks later', async () => {

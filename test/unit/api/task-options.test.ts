@@ -1,5 +1,4 @@
-import { OptionError, openPool, QueueFullError, type TaskOptions, TaskTimeoutError } from 'rearguard';
-import { inlineBatchWorker } from 'rearguard/testing';
+import { OptionError, QueueFullError, type TaskOptions, TaskTimeoutError } from 'rearguard';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/mission.js';
 import { after, finish, open } from './virtual-pool.js';
@@ -15,7 +14,7 @@ it.each<[string, Record<string, TaskOptions>, string]>([
   ],
   [
     'and among calls with keys',
-    { a: {}, b: { key: 1 }, c: { priority: 2 }, d: { priority: 3 }, e: { id: 'e', priority: 1 }, f: { priority: -1 } },
+    { a: {}, b: { key: 1 }, c: { priority: 2 }, d: { priority: 3 }, e: { key: 'e', priority: 1 }, f: { priority: -1 } },
     'a@0 d@1 c@2 e@3 b@4 f@5',
   ],
   ['calls of one key keep their order', { a: {}, b: { key: 1 }, c: { key: 1, priority: 9 } }, 'a@0 b@1 c@2'],
@@ -29,7 +28,6 @@ it.each<[string, Record<string, TaskOptions>, string]>([
     { 'a++++': {}, b: { delay: 4000, priority: 1 }, c: {} },
     'a++++@0 c@5 b@6',
   ],
-  ['a delayed call keeps its id', { 'a++': { id: 'x' }, b: { id: 'x', delay: 1000 } }, 'a++@0'],
   ['a retry is not delayed again', { 'a!': { delay: 2000, retry: { attempts: 2 } } }, 'a!@2 a!@3'],
   ['one machine ignores labels', { a: { on: 'gpu' }, b: { on: 'gpu' }, c: {} }, 'a@0 b@1 c@2'],
 ])('%s', async (_name, calls, expected) => {
@@ -45,15 +43,6 @@ it('urgent calls leave a stream its share', async () => {
   await finish(...calls, pool.run('k', { key: 1 }), pool.map(['x', 'y'], { on: 'gpu' }));
   expect(begun()).toMatch(/y.*h.*k/);
   await finish(pool.close());
-});
-
-it('priorities decide what goes into a window', async () => {
-  const pool = openPool(
-    inlineBatchWorker((tasks: number[]) => tasks.map(() => tasks.join())),
-    { size: 1, window: { size: 2 } },
-  );
-  const calls = [0, 1, 2, 3].map((priority) => pool.run(priority, { priority }));
-  expect(await finish(...calls, pool.close())).toEqual(['1,0', '1,0', '3,2', '3,2', undefined]);
 });
 
 it.each(['signal', 'terminate'])('a delayed call counts as queued, until %s cancels it', async (how) => {

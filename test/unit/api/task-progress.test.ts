@@ -1,5 +1,5 @@
 import { openPool, TaskError } from 'rearguard';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import type { Solve } from 'rearguard/worker';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { finish, wait } from './virtual-pool.js';
@@ -82,22 +82,5 @@ it('what onProgress throws ends its call or stream, and aborts the task', async 
   };
   expect(await finish(pool.run(0, { onProgress }), pool.map([0], { onProgress }))).toEqual(['no', 'no']);
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
-  await finish(pool.close());
-});
-
-it('a window reports for each of its tasks', async () => {
-  const pool = openPool(
-    inlineBatchWorker((tasks: number[], { report }) => {
-      report('half');
-      return tasks;
-    }),
-    { window: { size: 2 } },
-  );
-  const onProgress = vi.fn();
-  await finish(pool.map([1, 2], { onProgress }));
-  expect(onProgress.mock.calls).toEqual([
-    ['half', 1],
-    ['half', 2],
-  ]);
   await finish(pool.close());
 });

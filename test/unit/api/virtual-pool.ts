@@ -12,10 +12,8 @@ export const after = <V>(ms: number, work: () => V) => wait(ms).then(work);
  */
 export async function open(options: OpenPoolOptions) {
   const begun: string[] = [];
-  const workers: Record<string, number> = {};
-  const solve = async (task: string, { attempt, workerId, enqueue }: TaskContext<string>) => {
+  const solve = async (task: string, { attempt, enqueue }: TaskContext<string>) => {
     begun.push(`${task}@${Math.round(Date.now() / 1000)}`);
-    workers[task] = workerId;
     await wait(1000 * task.split('+').length);
     if (attempt < task.split('!').length) throw new Error('as told');
     for (const child of task.split('>').slice(1)) enqueue(child);
@@ -23,7 +21,7 @@ export async function open(options: OpenPoolOptions) {
   };
   const pool = openPool(inlineWorker<string, string>(solve), options);
   await vi.advanceTimersByTimeAsync(10);
-  return { pool, workers, begun: () => begun.join(' ') };
+  return { pool, begun: () => begun.join(' ') };
 }
 
 /** Lets time pass until no timer is left, and returns the values or errors. */

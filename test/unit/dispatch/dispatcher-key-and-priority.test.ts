@@ -1,10 +1,10 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
 import type { KeyAndPriority } from '../../../src/base/contract/task.js';
 import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
 import { Dispatcher } from '../../../src/dispatch/dispatcher.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
+import { ONE_PER_KEY } from './plan-driver.js';
 
 const BROKEN = new Error('the key broke');
 
@@ -29,13 +29,11 @@ function setUp() {
     setWantedWorkers: () => undefined,
     changed: () => undefined,
   });
-  const queueKind = { ranked: true, keyed: true, ordered: false };
-  dispatcher.record({ type: 'policy-added', policy: new KeyPolicy() });
+  const queueKind = { ranked: true, keyRules: ONE_PER_KEY, ordered: false };
   dispatcher.open(
     {
       id: 1,
-      queue: makeQueue(queueKind),
-      queueKind,
+      queue: makeQueue(queueKind, dispatcher.state),
       maxUnsettled: 100,
       resultCapacity: 100,
       maxAttempts: 3,

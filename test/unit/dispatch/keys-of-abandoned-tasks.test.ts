@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/base/contract/task.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { hasAbandoned, isQuiet, wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
-import { leases, ofType, Planning } from './plan-driver.js';
+import { leases, ONE_PER_KEY, ofType, Planning } from './plan-driver.js';
 
 /** Creates at least two workers and tasks whose key is their first letter. Worker 1 has the first task. */
 function running(values: readonly string[], { workers = 2, ordered = false } = {}): Planning {
   const planning = new Planning();
-  planning.open(1, { queueKind: { ranked: false, keyed: true, ordered }, timeout: 100, hasTimeouts: true });
+  planning.open(1, { queueKind: { ranked: false, keyRules: ONE_PER_KEY, ordered }, timeout: 100, hasTimeouts: true });
   for (let id = 1; id <= workers; id++) planning.ready(id);
   pulled(planning, ...values);
   return planning;

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { routingOf } from '../../../src/pool/options/routing-option-rules.js';
 import { leases, ofType, Planning } from './plan-driver.js';
 
 const [GPU, ANY] = [1, 2];
@@ -11,7 +10,7 @@ function planning(config: ConstructorParameters<typeof Planning>[0] = {}) {
   return { p, join: (worker: number, ...labels: string[]) => p.apply({ type: 'worker-ready', worker, labels }) };
 }
 
-describe.each([{}, { window: { size: 1, withinMs: 0 } }])('with %j', (config) => {
+describe.each([{}])('with %j', (config) => {
   it('tasks wait for a worker with their label, and hold up no others', () => {
     const { p, join } = planning(config);
     join(1, 'disk');
@@ -55,13 +54,4 @@ it('takes tasks back only for a worker that may run them', () => {
   p.state.now = 1000;
   expect(ofType(join(2), 'take-back')).toEqual([]);
   expect(ofType(join(3, 'gpu'), 'take-back')).toMatchObject([{ worker: 1 }]);
-});
-
-it('an affinity chooses among the workers with the label', () => {
-  const { p, join } = planning();
-  p.open(3, { label: 'gpu', queueKind: { ranked: false, keyed: false, ordered: false, routing: routingOf({}) } });
-  join(1);
-  join(2, 'gpu');
-  const marks = [1, 2].map((key) => ({ key, priority: 0, affinity: key }));
-  expect(leases(p.apply({ type: 'pulled', feed: 3, values: ['g', 'h'], marks, at: 0 }))).toEqual(['2: g']);
 });

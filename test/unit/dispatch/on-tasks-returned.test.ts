@@ -5,7 +5,7 @@ import type { QueueKind } from '../../../src/base/contract/task-queue.js';
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { checkPlan } from '../../support/model/invariants.js';
 import { runs } from '../../support/property-runs.js';
-import { leases, ofType, Planning } from './plan-driver.js';
+import { leases, ONE_PER_KEY, ofType, Planning } from './plan-driver.js';
 
 /** The only worker has all tasks in hand. Each takes some ms, so that waiting tasks are taken back at once. */
 function loaded(values: readonly string[], queueKind?: QueueKind, resultCapacity = 1000): Planning {
@@ -124,7 +124,7 @@ describe('tasks that were taken back', () => {
 });
 
 describe('a task with a key', () => {
-  const keyed = { ranked: false, keyed: true, ordered: false };
+  const keyed = { ranked: false, keyRules: ONE_PER_KEY, ordered: false };
 
   test('goes before those of its key that came after it', () => {
     const planning = loaded(['a1', 'b1', 'b2'], keyed);
@@ -146,7 +146,7 @@ describe('a task with a key', () => {
 });
 
 test('a task among ordered results keeps its place', () => {
-  const planning = loaded(['a', 'b', 'c'], { ranked: false, keyed: true, ordered: true }, 2);
+  const planning = loaded(['a', 'b', 'c'], { ranked: false, keyRules: ONE_PER_KEY, ordered: true }, 2);
   expect(planning.worker(1).openLeases).toHaveLength(2);
   planning.ready(2);
   // There is room for two results, and `b` has one of the places. `c` must not get it.

@@ -1,6 +1,5 @@
-import { KeyPolicy } from '../../../src/addons/keys/key-policy.js';
-import { WindowPolicy } from '../../../src/addons/windows/window-policy.js';
 import type { Task } from '../../../src/base/contract/task.js';
+import type { KeyRules, QueueKind } from '../../../src/base/contract/task-queue.js';
 import type {
   Children,
   Command,
@@ -16,9 +15,10 @@ import {
   type WorkerLedger,
 } from '../../../src/dispatch/plan/model/plan-state.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
-import { record } from '../../../src/dispatch/plan/record.js';
 import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
-import { keysOf } from '../../support/model/policies.js';
+import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
+
+export const ONE_PER_KEY: KeyRules = { concurrency: 1, rate: undefined, fair: false };
 
 /** An answer of a worker: `count` consecutive leases from `first`. Exceptions are listed by position. */
 export interface Answering {
@@ -34,7 +34,7 @@ export interface Answering {
 export class Planning {
   state: PlanState;
 
-  constructor({ window, ...config }: Partial<PlanConfig> & { window?: { size: number; withinMs: number } } = {}) {
+  constructor(config: Partial<PlanConfig> = {}) {
     this.state = newPlanState({
       concurrency: 1,
       batch: 1,
@@ -43,7 +43,6 @@ export class Planning {
       canSeeRunning: true,
       ...config,
     });
-    if (window) record(this.state, { type: 'policy-added', policy: new WindowPolicy(window) });
   }
 
   apply(...events: PlanEvent[]): Command[] {
@@ -53,12 +52,14 @@ export class Planning {
     return commands;
   }
 
-  open(id: number, config: Partial<FeedConfig> = {}): Command[] {
-    const { timeout, queueKind } = config;
-    if (queueKind && !keysOf(this.state)) record(this.state, { type: 'policy-added', policy: new KeyPolicy() });
+  open(
+    id: number,
+    { queueKind, ...config }: Partial<FeedConfig> & { queueKind?: QueueKind | undefined } = {},
+  ): Command[] {
+    const { timeout } = config;
     const hasTimeouts = timeout !== undefined;
     const limits = { maxUnsettled: 100, resultCapacity: 1000, maxAttempts: 3, timeout, hasTimeouts };
-    const feed = { id, queue: new FifoQueue(), ...limits, ...config };
+    const feed = { id, queue: queueKind ? makeQueue(queueKind, this.state) : new FifoQueue(), ...limits, ...config };
     return this.apply({ type: 'feed-opened', feed });
   }
 

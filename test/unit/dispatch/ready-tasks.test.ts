@@ -3,10 +3,9 @@ import type { Task } from '../../../src/base/contract/task.js';
 import { NO_KEY } from '../../../src/base/task-marks.js';
 import { wantedWorkers } from '../../../src/dispatch/plan/model/running-totals.js';
 import { plan } from '../../../src/dispatch/plan/plan.js';
-import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
-import { leases, ofType, Planning, valuesOf } from './plan-driver.js';
+import { leases, ONE_PER_KEY, ofType, Planning, valuesOf } from './plan-driver.js';
 
-const KEYED = { ranked: false, keyed: true, ordered: false };
+const KEYED = { ranked: false, keyRules: ONE_PER_KEY, ordered: false };
 
 /** Adds tasks whose key is their first letter. */
 function pulled(planning: Planning, ...values: string[]) {
@@ -67,7 +66,7 @@ describe('room for results', () => {
 
   test('is not given to a new task while one that was put back holds it', () => {
     const planning = new Planning();
-    planning.open(1, { resultCapacity: 1, queue: makeQueue({ ranked: true, keyed: false, ordered: false }) });
+    planning.open(1, { resultCapacity: 1, queueKind: { ranked: true, keyRules: undefined, ordered: false } });
     planning.ready(1);
     planning.apply({ type: 'pulled', feed: 1, values: ['low'], marks: [{ key: NO_KEY, priority: 0 }], at: 0 });
     planning.apply({ type: 'pulled', feed: 1, values: ['high'], marks: [{ key: NO_KEY, priority: 9 }], at: 0 });

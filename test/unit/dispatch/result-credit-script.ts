@@ -8,7 +8,7 @@ import { resultRoom, resultRoomBehindHead } from '../../../src/dispatch/plan/mod
 import { orderedSink } from '../../../src/results/ordered-sink.js';
 import type { ResultSink } from '../../../src/results/result-sink.js';
 import { recordingSink } from '../results/sink-recorder.js';
-import { Planning } from './plan-driver.js';
+import { ONE_PER_KEY, Planning } from './plan-driver.js';
 
 interface Held {
   readonly lease: LeaseId;
@@ -66,7 +66,7 @@ export class Run {
     this.capacity = resultCapacity;
     this.planning = new Planning({ concurrency, batch });
     const ordered = order !== undefined;
-    const queueKind = order?.keys ? { ranked: false, keyed: true, ordered } : undefined;
+    const queueKind = order?.keys ? { ranked: false, keyRules: ONE_PER_KEY, ordered } : undefined;
     const rerun = ordered ? 'skip' : 'repeat';
     this.planning.open(1, { queueKind, ordered, resultCapacity, rerun, maxAttempts: 1000 });
     for (let i = 0; i < 2; i++) this.boot();

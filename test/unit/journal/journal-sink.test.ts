@@ -21,6 +21,7 @@ it('results wait for the disk in their order, and do not count as taken until th
     nextChild: 0,
     keepsFailures: false,
     acknowledges: false,
+    stored: () => undefined,
     append: (_text, done) => stored.push(done),
     close: (done) => done(),
   };

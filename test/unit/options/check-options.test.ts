@@ -46,12 +46,10 @@ const throwing = (name: string) =>
 const POOL_DEFAULTS = {
   size: { min: 4, max: 4 },
   spareWorkers: 16,
-  policies: undefined,
   concurrency: 1,
   queueCapacity: 1024,
   queueBytes: undefined,
   batch: 'auto',
-  window: undefined,
   rate: undefined,
   startTimeout: 30_000,
   stopTimeout: 5_000,
@@ -94,9 +92,7 @@ const SOLVE_DEFAULTS = {
   retry: undefined,
   ordered: false,
   key: undefined,
-  affinity: undefined,
   perKey: undefined,
-  patience: undefined,
   priority: undefined,
   processConcurrency: 1,
   rerun: 'skip',
@@ -142,12 +138,10 @@ describe('good options', () => {
     const given = {
       size: { min: 1, max: 2 },
       spareWorkers: 0,
-      policies: [() => ({})],
       concurrency: 2,
       queueCapacity: 1,
       queueBytes: 1,
       batch: 64,
-      window: { size: 1, withinMs: 0, by: () => 1 },
       startTimeout: 0.5,
       stopTimeout: 2 ** 31 - 1,
       lingerTimeout: 0,
@@ -194,9 +188,7 @@ describe('good options', () => {
       retry: { attempts: 1, delay: () => 5, when: () => true },
       ordered: true,
       key: () => 'a',
-      affinity: () => 'a',
       perKey: undefined,
-      patience: 0,
       priority: undefined,
       processConcurrency: 2,
       rerun: 'fail',
@@ -256,9 +248,9 @@ const DELAY =
   'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, window, rate, policies, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, setupData, serializer, checkClones';
+  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, setupData, serializer, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, affinity, perKey, patience, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onInterrupted, onOutcome, payload';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onInterrupted, onOutcome, payload';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -285,7 +277,6 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
       'size.max must be a whole number from 1: got Infinity',
     ],
     [{ size: { min: 1, maxx: 2 } }, 'size.maxx', 'unknown option "size.maxx": did you mean "size.max"?'],
-    [{ policies: 1 }, 'policies', 'policies must be an array of functions that each make a policy: got 1'],
     [{ spareWorkers: -1 }, 'spareWorkers', 'spareWorkers must be a whole number from 0: got -1'],
     [{ concurrency: 0 }, 'concurrency', 'concurrency must be a whole number from 1: got 0'],
     [
@@ -538,7 +529,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, maxAttempts, on, onProgress',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, on, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -549,7 +540,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transfer, key, affinity, id, priority, delay, maxAttempts, on, onProgress: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, on, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);

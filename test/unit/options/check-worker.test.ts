@@ -3,7 +3,6 @@ import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, test } from 'vitest';
 import type { SolverModule } from '../../../src/base/contract/solver.js';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
-import { inlineLinks } from '../../../src/crew/link/inline/inline-link.js';
 import { checkWorker } from '../../../src/pool/options/check-options.js';
 
 const node = ['file:', 'data:'];
@@ -86,7 +85,7 @@ describe('a worker', () => {
       kind: 'inline',
       solve,
       hooks: {},
-      links: inlineLinks,
+      allowsSpread: true,
       faults: [
         { ...lose, ms: undefined },
         { ...delay, worker: undefined },

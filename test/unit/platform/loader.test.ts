@@ -88,7 +88,7 @@ describe('the text of a file', () => {
   it.each([
     ['export default exposeSolver(solve)', true],
     ['exposeSolvers<Mine>({ a })', true],
-    ['(0, worker_1.exposeBatchSolver)(solve)', true],
+    ['(0, worker_1.exposeSolver)(solve)', true],
     ["import { exposeSolver as run } from 'rearguard/worker'", true],
     ['const a={connect:"exposeSolver",schedule:"exposeScheduler"}', true],
     ["glob('./*'); exposeSolver(solve); /* */", true],
@@ -149,7 +149,7 @@ describe('the kind of a file', () => {
       found: (_: Foreign) => {},
       idle: () => {},
       warn: vi.fn(),
-      patience: 0,
+      timeout: 0,
     };
     let waiting: (check: () => void) => void = () => undefined;
     const waits = new Promise<() => void>((resolve) => {
@@ -164,7 +164,7 @@ describe('the kind of a file', () => {
         return module;
       },
       functionsOf,
-      idle: (patience) => new Promise((idle) => Object.assign(file, { idle, patience })),
+      idle: (timeout) => new Promise((idle) => Object.assign(file, { idle, timeout })),
       later: waiting,
       warn: file.warn,
     };
@@ -191,7 +191,7 @@ describe('the kind of a file', () => {
     const { file, waits, kind } = search({ default: double }, { isAnnounced: true });
     await waits;
     file.found(watched);
-    expect([await kind, file.patience]).toEqual([watched, Number.POSITIVE_INFINITY]);
+    expect([await kind, file.timeout]).toEqual([watched, Number.POSITIVE_INFINITY]);
   });
 
   it('gives a warning only while it is unknown', async () => {

@@ -6,14 +6,14 @@ import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { PriorityQueue } from '../../../src/dispatch/queue/priority-queue.js';
 import { runs } from '../../support/property-runs.js';
-import { Planning } from '../dispatch/plan-driver.js';
+import { ONE_PER_KEY, Planning } from '../dispatch/plan-driver.js';
 import { ids, taskOf } from './make-task.js';
 
 const keyed = (...keys: unknown[]): Task[] => keys.map((key, id) => taskOf({ id, key }));
 
 function queueOf(tasks: readonly Task[], kind: { ranked?: boolean; ordered?: boolean } = {}): TaskQueue {
   const planning = new Planning();
-  planning.open(1, { queueKind: { ranked: false, keyed: true, ordered: false, ...kind } });
+  planning.open(1, { queueKind: { ranked: false, keyRules: ONE_PER_KEY, ordered: false, ...kind } });
   const { queue } = planning.feed(1);
   for (const task of tasks) queue.push(task);
   return queue;
@@ -206,9 +206,10 @@ describe('a queue with keys whose results are to come in order', () => {
 
 describe('the queue that is made', () => {
   test('is the one that the options need', () => {
-    const none = { ranked: false, keyed: false, ordered: false };
-    expect(makeQueue(none)).toBeInstanceOf(FifoQueue);
-    expect(makeQueue({ ...none, ordered: true })).toBeInstanceOf(FifoQueue);
-    expect(makeQueue({ ...none, ranked: true })).toBeInstanceOf(PriorityQueue);
+    const { state } = new Planning();
+    const none = { ranked: false, keyRules: undefined, ordered: false };
+    expect(makeQueue(none, state)).toBeInstanceOf(FifoQueue);
+    expect(makeQueue({ ...none, ordered: true }, state)).toBeInstanceOf(FifoQueue);
+    expect(makeQueue({ ...none, ranked: true }, state)).toBeInstanceOf(PriorityQueue);
   });
 });

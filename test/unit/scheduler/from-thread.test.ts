@@ -16,8 +16,8 @@ const url = new URL('file:///tasks.worker.js');
 function opened(data?: unknown) {
   const thread = new FakeThread();
   const { open } = sourceOf(fromThread<number>(url, data), undefined, thread.start);
-  const watched: OpenSource<number> = (sink, patience) => {
-    const source = open(sink, patience);
+  const watched: OpenSource<number> = (sink, options) => {
+    const source = open(sink, options);
     source.watch?.((state) => thread.states.push(state));
     return source;
   };
@@ -25,7 +25,7 @@ function opened(data?: unknown) {
 }
 
 describe('fromThread', () => {
-  it('starts the thread at the opening, with its data and the patience of the pool', () => {
+  it('starts the thread at the opening, with its data and the timeouts of the pool', () => {
     const { thread } = opened({ file: 'a' });
     expect(thread.started?.slice(0, 3)).toEqual([
       { kind: 'url', url },

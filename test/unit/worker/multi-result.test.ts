@@ -113,7 +113,7 @@ describe('what gives several results', () => {
     await play(worker);
     expect(said(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
-      'the solver returned a Generator, which gives several results, and run() and outcomes() take one a task: use solve() or iterate(), or return what is in it. A stream with id and no journal, or onOutcome and no processResult, takes one as well',
+      'the solver returned a Generator, which gives several results, and run() and outcomes() take one a task: use solve() or iterate(), or return what is in it. A stream with a journal and payload or onOutcome, or with onOutcome and no processResult, takes one as well',
     );
     expect(log.lines).toEqual([]);
   });

@@ -242,9 +242,9 @@ test('a task that blocks does not hide the results before it from the link', () 
 });
 
 test.each([
-  [{ patienceMs: 100, shared: createSharedBuffer() }, [24, 6]],
-  [{ patienceMs: 99, shared: createSharedBuffer() }, [6, 6, 6, 6, 6]],
-  [{ patienceMs: 100, shared: undefined }, [6, 6, 6, 6, 6]],
+  [{ abortTimeoutMs: 100, shared: createSharedBuffer() }, [24, 6]],
+  [{ abortTimeoutMs: 99, shared: createSharedBuffer() }, [6, 6, 6, 6, 6]],
+  [{ abortTimeoutMs: 100, shared: undefined }, [6, 6, 6, 6, 6]],
 ])('frames get in every 5 ms, and answers wait up to 20 ms if the pool allows it (%#)', (welcome, sizes) => {
   const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { welcome }).start();
   worker.receive(tasks(0, ...Array(30).keys()));

@@ -1,6 +1,6 @@
 import type { PoolOptions, SolveOptions } from '../../../base/contract/pool-options.js';
 import type { FileJournalOptions } from '../../journal/file-journal.js';
-import { asText, duration, fileUrl, oneOf, rateOf, UsageError, wholeNumber, windowOf } from '../command-line.js';
+import { asText, duration, fileUrl, oneOf, rateOf, UsageError, wholeNumber } from '../command-line.js';
 import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flags.js';
 
@@ -10,8 +10,7 @@ const FLAGS = {
   outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
   dead: flag(asText),
-  solver: flag(asText, 'NAME', 'a named solver (--spread arguments; --window N[,TIME])'),
-  window: flag(windowOf),
+  solver: flag(asText, 'NAME', 'a named solver (--spread arguments)'),
   concurrency: flag(wholeNumber, 'N', 'tasks for each worker (--recycle N, --isolation process)'),
   isolation: flag(oneOf('thread', 'process')),
   recycle: flag((text, name) => ({ afterTasks: wholeNumber(text, name) })),
@@ -146,6 +145,6 @@ function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
 }
 
 function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate } = given;
-  return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, window, rate, spread: given.spread };
+  const { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, rate } = given;
+  return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, rate, spread: given.spread };
 }

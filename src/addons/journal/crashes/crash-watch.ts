@@ -1,7 +1,7 @@
 import { warn } from '#platform';
 import type { FeedId, LeaseId, Task } from '../../../base/contract/task.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
-import type { Dispatcher, FeedView, PlanControl, Policy, WorkerView } from '../../../pool/extension.js';
+import type { Dispatcher, DispatchGate, FeedView, GateState, WorkerView } from '../../../pool/extension.js';
 import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';
 import { beatTime, type CrashFile } from './crash-file.js';
 
@@ -30,17 +30,17 @@ interface Batch {
 }
 
 /**
- * The policy of a run after a crash: see `crash-evidence.ts`. It notes tasks before they are sent, holds others back,
+ * The dispatch gate of a run after a crash: see `crash-evidence.ts`. It notes tasks before they are sent, holds others back,
  * and fails a task that is guilty. It leaves the pool when the first tasks are over.
  */
-export class CrashWatch implements Policy {
+export class CrashWatch implements DispatchGate {
   private readonly run: WatchRun;
   private readonly file: CrashFile;
   private evidence: Evidence;
   /** Number of tasks that were under way at the crash. */
   private readonly openAtCrash: number;
   /** A task that runs this long has outlived the last run. It holds back no others, which it may be waiting for. */
-  private readonly patienceMs: number;
+  private readonly maxWaitMs: number;
   private batches: Batch[] = [];
   private guilty: Task | undefined;
   private hasBegun = false;
@@ -58,11 +58,10 @@ export class CrashWatch implements Policy {
     const isCareful = evidence.careful > 0 || Object.keys(evidence.guilty).length > 0;
     this.evidence = { ...evidence, careful: isCareful ? evidence.careful + run.retried : 0 };
     this.openAtCrash = evidence.open;
-    this.patienceMs = Math.min(LONGEST_MS, WATCH_MS + 2 * Math.max(0, Date.now() - (evidence.beganAt ?? 0)));
+    this.maxWaitMs = Math.min(LONGEST_MS, WATCH_MS + 2 * Math.max(0, Date.now() - (evidence.beganAt ?? 0)));
   }
 
-  review(plan: PlanControl): void {
-    const { now, workers, concurrency } = plan.state;
+  review({ now, workers, concurrency }: GateState, fail: (task: Task, cause: unknown) => boolean): void {
     this.now = now;
     this.slots = workers.size * concurrency;
     const task = this.guilty;
@@ -73,15 +72,15 @@ export class CrashWatch implements Policy {
     const error = this.run.problem(
       `${name} kills the whole process: that ended ${guilty[name]} times while this task ran alone, however late the task began. To run it again, use retryFailed (--retry-failed)`,
     );
-    if (!plan.fail(task, error)) return;
+    if (!fail(task, error)) return;
     this.settled++;
     this.note({ careful: careful - 1 });
     // The failure is stored before the next task begins.
     this.waitUntil = now + BEAT_MS;
   }
 
-  allowance(_worker: WorkerView, _feed?: FeedView, head?: Task): number {
-    if (head?.feed !== this.run.feed) return Number.POSITIVE_INFINITY;
+  allowance(head: Task): number {
+    if (head.feed !== this.run.feed) return Number.POSITIVE_INFINITY;
     const { suspect, guilty, careful, trialAt } = this.evidence;
     if (suspect && trialAt === undefined) this.beginTrial(suspect.name, waitOf(suspect));
     if (this.now < this.waitUntil) return 0;
@@ -92,15 +91,9 @@ export class CrashWatch implements Policy {
     return 0;
   }
 
-  cutWindow(worker: WorkerView, tasks: readonly Task[]): number {
-    const own = tasks.findIndex(({ feed }) => feed === this.run.feed);
-    const allowed = this.allowance(worker, undefined, tasks[own]);
-    return own > 0 && allowed <= 1 ? own : allowed;
-  }
-
   leased(worker: WorkerView, first: LeaseId, tasks: readonly Task[]): void {
-    const task = tasks.find(({ feed }) => feed === this.run.feed);
-    if (!task) return;
+    const [task] = tasks;
+    if (task?.feed !== this.run.feed) return;
     const isCareful = this.evidence.careful > 0;
     if (!isCareful) this.watchUntil ??= this.now + WATCH_MS;
     if (this.isOver) return;
@@ -111,7 +104,7 @@ export class CrashWatch implements Policy {
     this.note({ alone: isAlone ? this.run.nameOf(task) : undefined, leasedAt: beatTime() });
   }
 
-  finish({ state }: PlanControl): number | undefined {
+  finish(state: GateState): number | undefined {
     const { dispatcher } = this.run;
     const feed = state.feeds.get(this.run.feed);
     if (!feed) return undefined;
@@ -130,11 +123,11 @@ export class CrashWatch implements Policy {
     if (this.guilty) return this.now + BEAT_MS;
     if (this.now < this.waitUntil) return this.waitUntil;
     const [oldest] = this.batches;
-    return oldest && this.evidence.careful > 0 ? oldest.at + this.patienceMs : undefined;
+    return oldest && this.evidence.careful > 0 ? oldest.at + this.maxWaitMs : undefined;
   }
 
   leave(): void {
-    this.run.dispatcher.record({ type: 'policy-removed', policy: this });
+    this.run.dispatcher.record({ type: 'gate-removed', gate: this });
   }
 
   /** Number of tasks that may run at a time, while they are run with care. */
@@ -152,7 +145,7 @@ export class CrashWatch implements Policy {
   private keeps({ worker, first, tasks, at }: Batch, feed: FeedView, hasWorker: boolean): boolean {
     const { careful, alone, suspect } = this.evidence;
     const isOpen = hasWorker && tasks.some((_, i) => worker.openLeases[first + i - worker.firstOpenLease]);
-    if (isOpen && (careful <= 0 || this.now < at + this.patienceMs)) return true;
+    if (isOpen && (careful <= 0 || this.now < at + this.maxWaitMs)) return true;
     this.note({ alone: undefined });
     if (feed.waitingRetry.has(tasks[0] as Task)) return false;
     this.settled++;

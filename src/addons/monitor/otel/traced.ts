@@ -1,7 +1,6 @@
 import type { Context } from '@opentelemetry/api';
 import { isObservable, Observable } from 'rxjs';
 import { context, propagation, ROOT_CONTEXT } from '#opentelemetry';
-import type { SolveBatch } from '../../../base/contract/batch-solver.js';
 import type { Solve, Solved, TaskContext } from '../../../base/contract/solver.js';
 
 /**
@@ -29,20 +28,6 @@ export function traced<T, R>(solve: Solve<T, R>): Solve<T, R> {
       context.with(active, () => solve(task, taskContext)),
     );
   };
-}
-
-/**
- * Like `traced`, for a batch solver. A window runs in the trace of its first task.
- *
- * @typeParam T - task.
- * @typeParam R - result.
- * @param solveBatch - the solver that you would give to `exposeBatchSolver`.
- * @returns a solver to give to `exposeBatchSolver` instead.
- * @example
- * {@includeCode ../../../../docs/snippets/guides/traced-batch.ts}
- */
-export function tracedBatch<T, R>(solveBatch: SolveBatch<T, R>): SolveBatch<T, R> {
-  return traced(solveBatch as never) as never;
 }
 
 /** Makes code that runs later, such as the steps of a generator, run in the same context. */

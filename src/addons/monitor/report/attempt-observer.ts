@@ -23,7 +23,7 @@ export interface RunEvents {
   attempt(attempt: Attempt): void;
   /** Tasks are done without an attempt in this run: a journal had their results, or a task with the same id. */
   reused?(count: number): void;
-  /** A task has failed without an attempt in this run: a journal had its error, or a policy has refused it. */
+  /** A task has failed without an attempt in this run: a journal had its error, or found that it kills the process. */
   failedWithoutAttempt?(task: Task, failure: FailedAttempt, at: number): void;
   /** A worker was lost. `from`: since when it was busy with tasks that have no attempt here, as they run again; `at` if it was idle. */
   lost(lane: number, from: number, at: number, reason: string): void;

@@ -1,9 +1,8 @@
-import { loadBridge } from '#inline';
 import { errorOf, isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
 import type { RawThread, ThreadEvents } from '../../../platform/platform-types.js';
 import { noticeOf } from '../../../platform/thread-notices.js';
 import type { RemoteControl } from '../../../platform/threads-js/spawn-control.js';
-import type { Bridge } from '../inline/threads-js-bridge.js';
+import { type Bridge, openBridge } from '../inline/threads-js-bridge.js';
 import { type Failure, failureOf } from './thread-failure.js';
 
 /** What `watchThreadsJs` needs of the handle of a thread. */
@@ -16,7 +15,7 @@ export interface WatchedThread {
 }
 
 /** A file of our own may import a worker of threads.js. Its call of `exposeSolver` counts if it follows within so many ms. */
-const PATIENCE_MS = 50;
+const EXPOSE_TIMEOUT_MS = 50;
 
 const BOTH = 'calls both expose of threads.js and exposeSolver: remove one of the calls';
 const RUNAWAY = 'was ended by force: an Observable went on after it was cancelled';
@@ -37,11 +36,10 @@ export function watchThreadsJs(
   let exposed: (message: ThreadsJsMessage) => void;
   const control = new Promise<ThreadsJsMessage>((resolve) => {
     exposed = resolve;
-  }).then(async (init) => {
-    const open = await loadBridge();
+  }).then((init) => {
     const end = (): void => handle.fail({ what: RUNAWAY, cause: undefined });
     const connect: RemoteControl['connect'] = async (_, welcome) => {
-      bridge = open(init, welcome, { ...handle, end });
+      bridge = openBridge(init, welcome, { ...handle, end });
       return undefined;
     };
     return { connect } as RemoteControl;
@@ -59,7 +57,7 @@ export function watchThreadsJs(
       events.error(error);
       handle.fail(failureOf(error));
     } else if (bridge) bridge.hear(sent);
-    else if (!isOwn && isExposeMessage(data)) timer ??= setTimeout(exposed, PATIENCE_MS, sent);
+    else if (!isOwn && isExposeMessage(data)) timer ??= setTimeout(exposed, EXPOSE_TIMEOUT_MS, sent);
   };
   const exit: ThreadEvents['exit'] = (code, ...rest) => {
     clearTimeout(timer);

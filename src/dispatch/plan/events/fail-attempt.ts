@@ -1,11 +1,12 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Task } from '../../../base/contract/task.js';
+import { taskError } from '../../task-errors.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import { settleKeys } from '../model/keys-of-abandoned-tasks.js';
 import type { OwnTask } from '../model/own-task.js';
-import type { Feed, PlanState } from '../model/plan-state.js';
+import { type Feed, forgetMoving, type PlanState } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
 import { countFailure } from '../model/worker-ledger.js';
 import { settleCharge } from '../rules/fairness.js';
@@ -60,6 +61,18 @@ export function endDoubt(
   if (!feed?.inDoubt?.delete(task) || !feed.waitingRetry.delete(task)) return;
   if (reason) settleCancelled(feed, [task], reason, commands);
   else failForGood(feed, task, task.history?.at(-1) as FailedAttempt, commands);
+}
+
+/** Fails a queued task without running it. Returns false if it is not queued or its consumer is too far behind. */
+export function failQueued(state: PlanState, task: OwnTask, cause: unknown, commands: Command[]): boolean {
+  const feed = changeFeed(state, task.feed);
+  if (!feed || feed.unconsumed >= feed.resultCapacity || !feed.queue.remove(task)) return false;
+  forgetMoving(feed, task);
+  const last = { attempt: task.attempts + 1, error: taskError(task, cause), workerId: 0, ranMs: 0 };
+  task.attempts++;
+  task.history = [...(task.history ?? []), last];
+  failForGood(feed, task, last, commands);
+  return true;
 }
 
 /** Fails a task that gets no further attempt. */

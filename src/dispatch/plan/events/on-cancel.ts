@@ -6,7 +6,6 @@ import { lockKeys, settleKeys } from '../model/keys-of-abandoned-tasks.js';
 import { abandonLeases, leasesOfFeed, taskOf } from '../model/leases.js';
 import { type Feed, forgetMoving, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { releaseResultCredit } from '../model/result-room.js';
-import { abortJoint } from '../policies/joint-leases.js';
 import { settleCharge } from '../rules/fairness.js';
 
 /** Ends a feed immediately: closes its source and cancels every task that has no outcome, including those in flight. */
@@ -88,8 +87,7 @@ function abortLeases(
   const abandoned = abandonLeases(worker, candidates, { at, graceMs: state.stopTimeout });
   const { leases, tasks } = abandoned;
   lockKeys(state, worker, abandoned);
-  if (state.assigner) abortJoint(state, worker, leases, reason, commands);
-  else if (leases.length > 0) commands.push({ type: 'abort', worker: worker.id, leases, reason });
+  if (leases.length > 0) commands.push({ type: 'abort', worker: worker.id, leases, reason });
   return tasks;
 }
 

@@ -1,7 +1,6 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { FeedId, KeyAndPriority, Marks, Task } from '../../../base/contract/task.js';
-import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { movedArguments, unwrapMove } from '../../../base/interop/moved-value.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
@@ -18,7 +17,6 @@ import { seedEstimate } from '../model/task-cost.js';
 import { Families } from '../model/task-families.js';
 import { rankCalls } from '../rules/call-priority.js';
 import { updateTarget } from '../rules/long-batches.js';
-import { joinRests } from '../rules/rests.js';
 
 /**
  * Opens a feed. On a tie, a new feed goes before the feed that was served last, but after feeds that have waited
@@ -26,16 +24,12 @@ import { joinRests } from '../rules/rests.js';
  */
 export function openFeed(state: PlanState, config: FeedConfig): void {
   const lane = openLane(state, config.label);
-  let { queue } = config;
-  const { policies, control } = state;
-  if (control) for (const policy of policies) queue = policy.queue?.(queue, config, control) ?? queue;
-  const feed = newFeed(config, state.turns - 0.5, queue, lane);
+  const feed = newFeed(config, state.turns - 0.5, lane);
   if (state.rankedCalls) rankCalls(state, feed);
   widen(state, feed, state.addedSlots);
   state.feeds.set(feed.id, feed);
   updateTarget(state);
   seedEstimate(state, feed);
-  if (state.restingFeeds.size > 0) joinRests(state, feed);
   markFeedChanged(state, feed);
 }
 
@@ -59,12 +53,12 @@ function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
  * Creates a feed. Every property is listed by name, because objects made with a spread can differ in shape, and a new
  * shape discards the code that was compiled for the old one.
  */
-function newFeed(config: FeedConfig, turn: number, queue: TaskQueue, lane: Lane | undefined): Feed {
+function newFeed(config: FeedConfig, turn: number, lane: Lane | undefined): Feed {
   const { id, maxUnsettled, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
   return {
     id,
     solver: config.solver,
-    queue,
+    queue: config.queue,
     maxUnsettled,
     resultCapacity,
     resultBytes: config.resultBytes,
@@ -135,8 +129,6 @@ export function addTasks(state: PlanState, event: PlanEvent & { type: 'pulled' }
   feed.credits = Math.max(0, feed.credits - values.length - (event.revoked ?? 0));
   if (event.isPaged) feed.isPaged = true;
   if (event.taskBytes) recordTaskBytes(feed, event.taskBytes, values.length, unsettled(feed));
-  // Duplicates leave the queue without being sent.
-  if (feed.movingTasks && unsettled(feed) === feed.inFlight) feed.movingTasks = undefined;
   if (feed.maxUnsettled === 0 && event.marks?.[0]?.priority && !state.rankedCalls)
     for (const each of state.feeds.values()) rankCalls(state, each);
   queueTasks(state, feed, event, commands);
@@ -146,19 +138,19 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
   const { values, marks, at, cancellable, delay, maxAttempts, timeout = feed.timeout } = event;
   for (let i = 0; i < values.length; i++) {
     const move = unwrapMove(values[i]);
-    // Only a call moves. A window must be able to run again, and so must a stream, which may have a journal.
-    const wish = feed.maxUnsettled === 0 && !state.assigner && (move?.list ?? movedArguments(values[i]));
+    // Only a call moves. A stream may have a journal, so its tasks must be able to run again.
+    const wish = feed.maxUnsettled === 0 && (move?.list ?? movedArguments(values[i]));
     const transfer = wish ? [...wish, ...(event.transfer ?? [])] : event.transfer;
     const task = newTask(state, feed, feed.pulled, move ? move.value : values[i], marks?.[i], timeout, at, transfer);
     const inherited = feed.adopt?.(task);
     if (inherited) Object.assign(task, inherited);
     if (maxAttempts) Object.assign(task, { maxAttempts });
     if (delay) {
-      feed.delayed ??= new Map();
-      feed.delayed.set(task, marks?.[i]);
+      feed.delayed ??= new Set();
+      feed.delayed.add(task);
       feed.waitingRetry.add(task);
       commands.push({ type: 'delay', task, afterMs: delay });
-    } else feed.queue.push(task, marks?.[i]);
+    } else feed.queue.push(task);
     feed.pulled++;
     if (cancellable) feed.families.add(task);
   }
@@ -185,7 +177,7 @@ export function addChildren(
   for (let i = 0; i < values.length; i++) {
     const task = newTask(state, feed, index, values[i], marks?.[i], timeout, at);
     if (maxAttempts) Object.assign(task, { maxAttempts });
-    feed.queue.push(task, marks?.[i]);
+    feed.queue.push(task);
     feed.enqueued++;
     tasks.push(task);
     if (cancellable) feed.families.add(task);

@@ -12,7 +12,7 @@ export function changeRate(state: PlanState, rate: Rate | undefined, commands: C
   for (const feed of state.feeds.values()) markFeedChanged(state, feed);
   if (!state.rateLimiter) return;
   expireOld(state.rateLimiter, state.now);
-  if (old || state.assigner) return;
+  if (old) return;
   // Tasks that were sent ahead would begin whatever the rate says.
   for (const worker of state.workers.values()) {
     const count = worker.unanswered - state.concurrency;

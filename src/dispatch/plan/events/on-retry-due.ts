@@ -12,12 +12,9 @@ export function retryDue(state: PlanState, task: OwnTask): void {
   if (!feed?.waitingRetry.has(task)) return;
   const held = feed.lockedKeys.get(task);
   if (held) held.isDue = true;
-  else if (feed.delayed?.has(task)) {
-    const marks = feed.delayed.get(task);
-    feed.delayed.delete(task);
-    if (marks === 'parked') return putBack(feed, task);
+  else if (feed.delayed?.delete(task)) {
     task.queuedAt = state.now;
-    feed.queue.push(task, marks);
+    feed.queue.push(task);
     feed.waitingRetry.delete(task);
   } else putBack(feed, task);
 }

@@ -1,10 +1,11 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Rate } from '../../../base/contract/pool-options.js';
 import type { Restored } from '../../../base/contract/source.js';
-import type { FeedId, KeyAndPriority, LeaseId, SharedOutcome, Task, WorkerId } from '../../../base/contract/task.js';
+import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { PartsRun } from '../../../base/wire/worker-frames.js';
 import type { Loss } from '../../../crew/link/link.js';
+import type { DispatchGate } from './dispatch-gate.js';
 import type { FeedConfig, FeedCounters } from './feed.js';
 
 /** A failed attempt, with the decision of the feed's retry rule. */
@@ -21,9 +22,6 @@ export interface FailedAnswer {
   /** A signal may have caused it. If there is no further attempt, `doubt-ended` gives the task its outcome. */
   readonly isInDoubt?: boolean | undefined;
 }
-
-/** The tasks of a failed window whose retry rules allow it another run, with their delays in ms. */
-export type WindowRetries = ReadonlyMap<Task, number>;
 
 /**
  * Child tasks: the position of their parent in the answer, their values and, if the feed uses marks, one mark for each.
@@ -90,10 +88,6 @@ export type PlanEvent =
       readonly reason: unknown;
       readonly at: number;
     }
-  /** The caller of a task has left, but the task goes on for its duplicates. */
-  | { readonly type: 'leader-spared'; readonly task: Task; readonly reason: unknown }
-  /** Another controller has the outcome of a task that waits here, and so of its duplicates. */
-  | { readonly type: 'outcome-shared'; readonly task: Task; readonly outcome: SharedOutcome }
   /** Finish only tasks that have started. Everything that waits is cancelled, now and later. */
   | { readonly type: 'given-up'; readonly reason: unknown }
   /** No worker can be started: cancel the tasks in the queue of a feed, which stays open. */
@@ -137,14 +131,6 @@ export type PlanEvent =
       /** Name of the worker's host, for failed attempts. */
       readonly host?: string | undefined;
     }
-  /** A window of several tasks has failed as a whole, or could not be sent: then `ranMs` is undefined. */
-  | {
-      readonly type: 'window-failed';
-      readonly worker: WorkerId;
-      readonly first: LeaseId;
-      readonly ranMs?: number;
-      readonly retries?: WindowRetries | undefined;
-    }
   /** The worker returned these leases. They were not started and never will be. */
   | {
       readonly type: 'taken-back';
@@ -169,8 +155,6 @@ export type PlanEvent =
       readonly lease: LeaseId;
       readonly error: Error;
       readonly retryAfterMs: number | undefined;
-      /** Set instead of `retryAfterMs` for a window of several tasks. */
-      readonly retries?: WindowRetries | undefined;
       readonly ranMs: number;
       readonly at: number;
       readonly host?: string | undefined;
@@ -202,6 +186,7 @@ export type PlanEvent =
 
 /** An event that calls for no decision. `record` handles it, between two plans, and returns no commands. */
 export type PlanNote =
+  | { readonly type: 'gate-added' | 'gate-removed'; readonly gate: DispatchGate }
   /** These tasks of a `lease` command are about to be sent. */
   | { readonly type: 'sending'; readonly tasks: readonly Task[]; readonly at: number }
   /** So many tasks were sent, and it took `copyingMs` to copy them. */
@@ -219,8 +204,6 @@ export type PlanNote =
 
 /** A command that `plan` returns. Commands are executed in order. */
 export type Command =
-  /** Cancels a task that went on only for its duplicates, the last of which has left. */
-  | { readonly type: 'cancel-leader'; readonly task: Task; readonly reason: unknown }
   /** Child tasks were queued. The outcome of their parent follows. */
   | {
       readonly type: 'enqueued';
@@ -231,7 +214,6 @@ export type Command =
   | {
       readonly type: 'lease';
       readonly worker: WorkerId;
-      /** In a window, the tasks after the first may be of other feeds. */
       readonly feed: FeedId;
       readonly first: LeaseId;
       readonly tasks: readonly Task[];
@@ -269,8 +251,6 @@ export type Command =
   | { readonly type: 'fatal'; readonly feed: FeedId; readonly error: unknown }
   /** Many tasks in a row have failed on the worker, and no other is free to try them. */
   | { readonly type: 'sick'; readonly worker: WorkerId; readonly error: unknown }
-  /** A policy cannot go on. */
-  | { readonly type: 'fail-pool'; readonly error: unknown }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
   /** Only for observers: the solver has asked to run the task later. The plan keeps that time itself. */

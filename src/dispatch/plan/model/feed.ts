@@ -1,7 +1,7 @@
 import type { Heap } from '../../../base/collections/heap.js';
 import type { Rerun } from '../../../base/contract/pool-options.js';
-import type { FeedId, Inherited, LeaseId, Marks, Task, WorkerId } from '../../../base/contract/task.js';
-import type { QueueKind, TaskQueue } from '../../../base/contract/task-queue.js';
+import type { FeedId, Inherited, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { Lane } from './lanes.js';
 import type { ByteLimit } from './look-ahead.js';
 import type { ResultOrder } from './result-order.js';
@@ -15,8 +15,6 @@ export interface FeedConfig {
   /** Only workers with this label get its tasks. Ignored unless the pool `hasLabels`. */
   readonly label?: string | undefined;
   queue: TaskQueue;
-  /** Tells the policies what the queue must do. They may replace it or wrap it. */
-  readonly queueKind?: QueueKind | undefined;
   /** Maximum number of unsettled tasks, including those requested from the source. 0 for calls, which have none. */
   maxUnsettled: number;
   /** Undefined if the size of tasks does not matter. */
@@ -63,11 +61,11 @@ export interface Feed extends FeedConfig {
   inFlight: number;
   /** Tasks that wait for the time of their next attempt. */
   readonly waitingRetry: Set<Task>;
-  /** Those of them that wait for their delay, with their marks, or for a policy that has parked them. Users see them as queued. */
-  delayed: Map<Task, Marks | undefined | 'parked'> | undefined;
+  /** Those of them that wait for their `delay`. Users see them as queued. */
+  delayed: Set<Task> | undefined;
   /** Those of them that get no further attempt, and wait for `doubt-ended`. */
   inDoubt: Set<Task> | undefined;
-  /** Undefined until a task or a window has had to rest. */
+  /** Undefined until a task has had to rest. */
   rests: Rests | undefined;
   /** Undefined if any worker may get its tasks. */
   readonly lane: Lane | undefined;

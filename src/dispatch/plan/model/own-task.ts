@@ -7,5 +7,5 @@ export type OwnProgress = Writable<MultiResultState, 'allowed' | 'received' | 'd
 /** A task as the plan sees it. To all others it is read-only. */
 export type OwnTask = Writable<
   Omit<Task, 'several'>,
-  'queuedAt' | 'leasedAt' | 'worker' | 'lease' | 'attempts' | 'losses' | 'suspect' | 'history' | 'failedWindows'
+  'queuedAt' | 'leasedAt' | 'worker' | 'lease' | 'attempts' | 'losses' | 'suspect' | 'history'
 > & { several: OwnProgress | undefined };

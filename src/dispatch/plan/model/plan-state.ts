@@ -2,8 +2,8 @@ import { SortedIds } from '../../../base/collections/ids-by-load.js';
 import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
 import type { Rate } from '../../../base/contract/pool-options.js';
 import type { FeedId, Task, WorkerId } from '../../../base/contract/task.js';
-import type { AssignControl, Assigner, Policy } from '../policies/policy.js';
-import type { Command } from './events-and-commands.js';
+import type { SendTime } from '../../../base/contract/task-queue.js';
+import type { DispatchGate } from './dispatch-gate.js';
 import type { Feed, FeedCounters } from './feed.js';
 import type { Lane } from './lanes.js';
 import { isWellStocked, roomByBytes } from './look-ahead.js';
@@ -40,12 +40,10 @@ export interface RunningTotals {
 export interface PlanState extends Lane {
   /** All lanes, the one that was served longest ago first. Undefined if labels are ignored. */
   lanes: Map<string | undefined, Lane> | undefined;
-  /** The policy that was added last comes first. */
-  policies: readonly Policy[];
-  /** What the policies act through. Undefined until there is one. */
-  control: (AssignControl & { commands: Command[] }) | undefined;
-  /** Undefined unless a policy hands out the tasks itself. */
-  assigner: Assigner | undefined;
+  gates: readonly DispatchGate[];
+  /** Feeds by the `wakeAt` of their queues. */
+  readonly queueTimers: IndexedPriorityQueue;
+  sendTime: SendTime;
   /** The feeds of calls, once a call has had a priority. */
   rankedCalls: Feed[] | undefined;
   readonly concurrency: number;
@@ -123,9 +121,7 @@ export interface PlanState extends Lane {
 }
 
 /** The state as all but the plan see it: nothing in it can be changed. */
-export type PlanView = View<Omit<PlanState, 'policies' | 'control' | 'assigner'>> & {
-  readonly assigner: Pick<Assigner, 'jointLeases'> | undefined;
-};
+export type PlanView = View<Omit<PlanState, 'gates'>>;
 
 /** What is kept apart for each named solver: the estimates that its new feeds begin with, and its share of the counts. */
 export type SolverLedger = Pick<PlanState, 'serviceMs' | 'sendMs' | 'closedFeedCounts'>;
@@ -147,9 +143,9 @@ export function newPlanState(config: PlanConfig): PlanState {
     label: undefined,
     lanes: undefined,
     rankedCalls: undefined,
-    policies: [],
-    control: undefined,
-    assigner: undefined,
+    gates: [],
+    queueTimers: new IndexedPriorityQueue(),
+    sendTime: { at: 0 },
     concurrency,
     batch,
     stopTimeout,

@@ -89,9 +89,7 @@ export function wantedWorkers(state: PlanState): number {
   return wanted;
 }
 
-function workersForTasks({ totals, paused, rateLimiter, concurrency, assigner }: PlanState): number {
-  if (assigner)
-    return Math.ceil(assigner.wantedSlots(totals.ready, paused ? 0 : remainingByRate(rateLimiter)) / concurrency);
+function workersForTasks({ totals, paused, rateLimiter, concurrency }: PlanState): number {
   const ready = paused ? 0 : Math.min(totals.ready, remainingByRate(rateLimiter));
   return Math.ceil((ready + totals.inFlight + totals.abandoned) / concurrency);
 }

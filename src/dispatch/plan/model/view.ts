@@ -7,7 +7,7 @@ import type { WorkerLedger } from './worker-ledger.js';
 export type View<V> = V extends Task
   ? Task
   : V extends TaskQueue
-    ? Pick<TaskQueue, 'size' | 'ready' | 'returned' | 'peek' | 'choosesWorker'>
+    ? Pick<TaskQueue, 'size' | 'ready' | 'returned' | 'peek'>
     : V extends ReadonlyMap<infer Key, infer Each>
       ? ReadonlyMap<Key, View<Each>>
       : V extends ReadonlySet<infer Each>

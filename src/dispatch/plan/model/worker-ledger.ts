@@ -78,14 +78,10 @@ export type Abandoned = typeof ABANDONED;
 /** A worker with so many failures in a row gets no retry for lack of a better one, but is reported as sick. */
 export const SICK_STREAK = 8;
 
-/** Returns where a task has failed, alone or in a window, the earliest first. */
-export const failuresOf = ({ history = [], failedWindows }: Task): NonNullable<Task['failedWindows']> =>
-  failedWindows ? [...failedWindows, ...history] : history;
-
 /** Counts a failure against a worker, before it is recorded in the task. */
 export function countFailure(worker: WorkerLedger, task: Task, now: number): void {
   worker.isSound = false;
-  if (worker.failures++ === 0 || failuresOf(task).some(({ workerId }) => workerId === worker.id))
+  if (worker.failures++ === 0 || task.history?.some(({ workerId }) => workerId === worker.id))
     worker.failingSince = now;
 }
 

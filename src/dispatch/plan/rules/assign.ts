@@ -1,6 +1,6 @@
 import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
-import { markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
+import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { allLanes, nextLane, serves, usesLabels } from '../model/lanes.js';
 import { assignLeases, extendBusyEstimate, recordLeases } from '../model/leases.js';
@@ -8,7 +8,6 @@ import { type Feed, forgetMoving, type PlanState, type WorkerLedger } from '../m
 import { recordAssigned, remainingByRate } from '../model/rate-limiter.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued, countWorker } from '../model/running-totals.js';
-import { allowance, parks, reportLeased } from '../policies/ask-policies.js';
 import { batchFor, hasPrefetchRoom } from './batch-size.js';
 import { mostUrgent } from './call-priority.js';
 import { coalesceSmallBatches } from './coalesce-small-batches.js';
@@ -57,7 +56,7 @@ function assignByLoad(state: PlanState, minLoad: number, loadLimit: number, comm
   while (offerRound(state, minLoad, loadLimit, commands) === 'again');
 }
 
-/** How a round of the workers goes on: with the next one, not at all, or from the start, because a queue has had its choice. */
+/** How a round of the workers goes on: with the next one, not at all, or from the start, because a retry has avoided a worker. */
 type Round = 'next' | 'stop' | 'again';
 
 function offerRound(state: PlanState, minLoad: number, loadLimit: number, commands: Command[]): Round {
@@ -71,7 +70,7 @@ function offerRound(state: PlanState, minLoad: number, loadLimit: number, comman
     // The next worker may have other labels.
     if (round === 'again' || (round === 'stop' && !usesLabels(state))) break;
   }
-  // Not all workers that have changed in this plan: a queue that chooses has a round for each task.
+  // Not all workers that have changed in this plan: there may be a round for each retry.
   for (let at = before; at < commands.length; at++) {
     const command = commands[at];
     if (command?.type === 'lease') countWorker(state, state.workers.get(command.worker) as WorkerLedger);
@@ -132,9 +131,9 @@ function handOut(
   if (head.moved && worker.unanswered >= state.concurrency) return 'stop';
   // A worker that does not give up a task is ended by force.
   if (head.moved && worker.abandoned.size > 0) return 'next';
-  const admitted = state.control ? allowance(state, worker, feed, head) : allowed;
+  let admitted = allowed;
+  for (const gate of state.gates) admitted = Math.min(admitted, gate.allowance(head));
   if (admitted === 0) return 'stop';
-  if (feed.queue.choosesWorker) return assignChosen(state, feed, worker, head, room, commands);
   const limit = Math.min(feed.movingTasks ? 1 : allowed, feed.isMultiResult ? room : allowed);
   const count = suspect ? 1 : Math.min(limit, admitted, batchFor(state, feed, worker), worker.remainingTasks);
   if (count <= 0) return hasPrefetchRoom(state, feed, worker.unanswered) ? 'next' : 'stop';
@@ -143,34 +142,6 @@ function handOut(
   if (end > 0) feed.queue.putBack(tasks.splice(end));
   lease(state, feed, worker, tasks, commands);
   return end > 0 ? 'again' : 'next';
-}
-
-/**
- * Lets the queue of a feed choose a task and a free worker. If it passes, other feeds get the workers.
- *
- * @param least - the least loaded of the workers that may get the task
- */
-function assignChosen(
-  state: PlanState,
-  feed: Feed,
-  least: WorkerLedger,
-  head: Task,
-  fresh: number,
-  commands: Command[],
-): Round {
-  const loadLimit = head.suspect ? 1 : state.concurrency;
-  if (least.unanswered >= loadLimit) return 'stop';
-  // If ordered tasks give several results, those that overtake the head keep their workers until it has run.
-  const inTurn = activeOrder(feed) !== undefined;
-  const taken = feed.queue.takeFor?.({ label: feed.lane?.label, loadLimit, fresh, inTurn });
-  markFeedChanged(state, feed);
-  if (!taken) return 'again';
-  const [task, id] = taken;
-  const chosen = state.workers.get(id) as WorkerLedger;
-  const worker = avoids(state, task, chosen) ? takerOf(state, task) : chosen;
-  if (worker) lease(state, feed, worker, [task], commands);
-  else waitForOther(state, task, chosen);
-  return 'again';
 }
 
 /** Returns the feed whose turn it is, of those whose tasks the worker may get. */
@@ -183,7 +154,6 @@ function feedFor(state: PlanState, worker: WorkerLedger): Feed | undefined {
 /** Hands tasks that were taken from the queue to a worker. */
 function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readonly Task[], commands: Command[]): void {
   markWorkerChanged(state, worker);
-  if (parks(state, tasks[0] as Task)) return park(state, feed, tasks[0] as Task);
   forgetMoving(feed, tasks[0] as Task);
   worker.runsSuspect = (tasks[0] as Task).suspect;
   chargeEstimate(state, feed, tasks.length);
@@ -192,7 +162,7 @@ function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readon
   const wasFree = worker.unanswered < state.concurrency;
   if (worker.unanswered === 0) worker.busySince = state.now;
   const first = assignLeases(worker, tasks);
-  reportLeased(state, worker, first, tasks);
+  for (const gate of state.gates) gate.leased(worker, first, tasks);
   if (wasFree && worker.unanswered >= state.concurrency) state.totals.free--;
   if (feed.families.size > 0) recordLeases(worker, first, tasks);
   extendBusyEstimate(worker, tasks.length, (feed.serviceMs ?? 0) / state.concurrency, state.now);
@@ -200,17 +170,8 @@ function lease(state: PlanState, feed: Feed, worker: WorkerLedger, tasks: readon
   commands.push({ type: 'lease', worker: worker.id, feed: feed.id, first, tasks, credit });
 }
 
-/** Sets a task aside until `retries-due`, so that the tasks behind it can go. */
-function park(state: PlanState, feed: Feed, task: Task): void {
-  feed.delayed ??= new Map();
-  feed.delayed.set(task, 'parked');
-  feed.waitingRetry.add(task);
-  markFeedChanged(state, feed);
-  for (const policy of state.policies) policy.parked?.(task);
-}
-
 /** Records that a worker was given tasks of the feed. Workers that are gone are removed from time to time. */
-export function recordFeedWorker({ workers }: PlanState, { workersUsed }: Feed, { id }: WorkerLedger): void {
+function recordFeedWorker({ workers }: PlanState, { workersUsed }: Feed, { id }: WorkerLedger): void {
   workersUsed.add(id);
   if (workersUsed.size <= 2 * workers.size) return;
   for (const each of workersUsed) if (!workers.has(each)) workersUsed.delete(each);

@@ -49,7 +49,6 @@ export function hasPrefetchRoom(state: PlanState, feed: Feed, unanswered: number
 
 /** Whether a feed has so much room for results that no task waits for more. Results that are taken then need no new plan. */
 export const hasAmpleRoom = (state: PlanState, feed: Feed): boolean =>
-  !feed.queue.followsRoom &&
   !feed.isMultiResult &&
   !feed.order &&
   resultRoom(feed) >= Math.max(feed.resultCapacity / 2, 2 * fullBatch(state, feed));
@@ -72,7 +71,7 @@ const batchOf = (state: PlanState, feed: Feed): number =>
 
 /**
  * Whether a second batch of the feed may be sent behind the tasks that a worker holds, to hide the message round trip.
- * Never with a rate limit or an affinity.
+ * Never with a rate limit.
  *
  * Without lease blocks, the time limit of a task counts from when it is handed out, so the task must start then. Tasks
  * that cannot be taken back, or only when the worker's solver yields its thread, must not wait behind long tasks.

@@ -1,4 +1,3 @@
-import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import { FifoQueue } from '../../queue/fifo-queue.js';
 import { goesBefore, PriorityQueue } from '../../queue/priority-queue.js';
 import { markForRanking } from '../model/change-tracking.js';
@@ -8,9 +7,7 @@ import type { Feed, PlanState } from '../model/plan-state.js';
 export function rankCalls(state: PlanState, feed: Feed): void {
   if (feed.maxUnsettled > 0) return;
   state.rankedCalls = [...(state.rankedCalls ?? []), feed];
-  let outer: TaskQueue | undefined;
-  let plain = feed.queue;
-  while (plain.inner) [outer, plain] = [plain, plain.inner];
+  const plain = feed.queue;
   if (!(plain instanceof FifoQueue)) return;
   const ranked = new PriorityQueue();
   ranked.isResting = plain.isResting;
@@ -18,8 +15,7 @@ export function rankCalls(state: PlanState, feed: Feed): void {
   const tasks = plain.clear();
   ranked.putBack(tasks.splice(0, returned));
   for (const task of tasks) ranked.push(task);
-  if (outer) outer.inner = ranked;
-  else feed.queue = ranked;
+  feed.queue = ranked;
 }
 
 /**

@@ -1,7 +1,6 @@
 import { Heap } from '../../../base/collections/heap.js';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Task } from '../../../base/contract/task.js';
-import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import { failAttempt } from '../events/fail-attempt.js';
 import { retryDue } from '../events/on-retry-due.js';
 import { markFeedChanged } from '../model/change-tracking.js';
@@ -20,22 +19,6 @@ export const newRests = (): Rests => ({
   keys: new Map(),
 });
 
-/** The calls of one solver may be in several feeds. */
-const restTogether = (a: Feed, b: Feed): boolean =>
-  a.maxUnsettled === 0 && b.maxUnsettled === 0 && a.solver === b.solver;
-
-/** Lets a new feed of calls share the rests that began before it was opened. */
-export function joinRests(state: PlanState, feed: Feed): void {
-  const other = [...state.restingFeeds].find((each) => restTogether(feed, each));
-  if (!other?.rests) return;
-  const { ends, keys } = other.rests;
-  for (let place = 0; place < ends.size; place++) {
-    const end = ends.at(place);
-    // No worker has its tasks yet, so there is nothing to take back.
-    if (end && keys.get(end.task.key) === end.at) restKey(state, feed, end.task, end.at, []);
-  }
-}
-
 /** Handles a task whose solver has asked to run it again in `ms`. That is no attempt. Its key rests meanwhile. */
 export function postpone(
   state: PlanState,
@@ -47,8 +30,7 @@ export function postpone(
 ): void {
   // A timer lets the event loop turn, even if the solver asks for ever.
   const until = state.now + Math.max(1, ms);
-  const feeds = feed.maxUnsettled === 0 ? [...state.feeds.values()].filter((each) => restTogether(feed, each)) : [feed];
-  for (const each of feeds) restKey(state, each, task, until, commands);
+  restKey(state, feed, task, until, commands);
   if (cannotRerun(feed, task)) return failAttempt(state, feed, task, failure, undefined, commands);
   settleCharge(state, feed, 1, failure.ranMs);
   releaseResultCredit(feed, task);
@@ -58,9 +40,9 @@ export function postpone(
 
 /**
  * Makes a task that waits for a retry due at a time. Unlike the timers of retries, it does so in one plan with all else
- * that is due then. So no task of its key overtakes it, and the tasks of a window stay together.
+ * that is due then. So no task of its key overtakes it.
  */
-export function dueAt(state: PlanState, feed: Feed, task: Task, at: number): Rests {
+function dueAt(state: PlanState, feed: Feed, task: Task, at: number): Rests {
   feed.rests ??= newRests();
   feed.rests.ends.push({ task, at });
   state.restingFeeds.add(feed);
@@ -84,7 +66,7 @@ function restKey(state: PlanState, feed: Feed, task: Task, until: number, comman
 
 function setResting(state: PlanState, feed: Feed, key: unknown, isResting: boolean): void {
   markFeedChanged(state, feed);
-  for (let queue: TaskQueue | undefined = feed.queue; queue; queue = queue.inner) queue.rest?.(key, isResting);
+  feed.queue.rest?.(key, isResting);
 }
 
 /** Ends the rests whose time is over. */

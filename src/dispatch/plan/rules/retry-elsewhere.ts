@@ -5,20 +5,18 @@ import { markFeedChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import { serves } from '../model/lanes.js';
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
-import { failuresOf, SICK_STREAK } from '../model/worker-ledger.js';
+import { SICK_STREAK } from '../model/worker-ledger.js';
 import { batchFor } from './batch-size.js';
 
 /** A retry waits for a better worker until that has been silent for this time in ms, plus that of two usual tasks. */
-export const RETRY_PATIENCE_MS = 2_000;
-/** Number of retries that are queued again for a free worker, if a policy decides how many it gets. */
-const PER_WINDOW = 256;
+export const RETRY_WAIT_MS = 2_000;
 
 /**
  * Returns how badly a worker suits the retry of a task; 0 is best. The worst is a host on which it has failed, then such a
  * worker, then, after two failures, one that has not just succeeded, then the one of its last failure.
  */
 function rank(task: Task, { id, host, isSound }: WorkerLedger): number {
-  const history = failuresOf(task);
+  const history = task.history ?? [];
   let rank = history.length > 1 && !isSound ? 2 : 0;
   for (const each of history)
     rank |= (host !== undefined && each.host === host ? 8 : 0) | (each.workerId === id ? 4 : 0);
@@ -27,21 +25,22 @@ function rank(task: Task, { id, host, isSound }: WorkerLedger): number {
 
 /** Returns until when a task waits for a better worker than this one, at least; 0 if there is none. */
 function waitsUntil(state: PlanState, task: Task, worker: WorkerLedger): number {
-  if (task.attempts === task.losses && !task.failedWindows) return 0;
+  if (task.attempts === task.losses) return 0;
   // A suspect needs an idle worker, and one with several slots may never be idle.
   if (task.suspect && state.concurrency > 1) return 0;
   const own = rank(task, worker);
   if (own === 0) return 0;
   const { now, expectsWorkersUntil } = state;
   const { lane, serviceMs = 0 } = state.feeds.get(task.feed) as Feed;
-  const patience = RETRY_PATIENCE_MS + 2 * serviceMs;
+  const maxWaitMs = RETRY_WAIT_MS + 2 * serviceMs;
   const since = worker.isSound ? 0 : worker.failingSince;
-  let until = own >= 4 && expectsWorkersUntil > now ? Math.min(expectsWorkersUntil, worker.failingSince + patience) : 0;
+  let until =
+    own >= 4 && expectsWorkersUntil > now ? Math.min(expectsWorkersUntil, worker.failingSince + maxWaitMs) : 0;
   for (const other of state.workers.values()) {
     if (until > now) break;
     if (!other.accepting || !serves(other, lane) || rank(task, other) >= own) continue;
     const activeAt = other.unanswered === 0 && !other.isBlocked ? now : Math.max(other.busySince, other.lastAnswerAt);
-    until = Math.max(until, Math.max(activeAt, since) + patience);
+    until = Math.max(until, Math.max(activeAt, since) + maxWaitMs);
   }
   return until;
 }
@@ -57,13 +56,12 @@ export function avoids(state: PlanState, task: Task, worker: WorkerLedger): bool
 
 /** Returns the workers that could begin the task at once, the least loaded first. */
 function freeWorkers(state: PlanState, { feed, suspect }: Task): WorkerLedger[] {
-  const { workers, workersByLoad, assigner, concurrency } = state;
+  const { workers, workersByLoad, concurrency } = state;
   const free: WorkerLedger[] = [];
   for (let at = 0; at < workersByLoad.size; at++) {
     const worker = workers.get(workersByLoad.at(at) as number) as WorkerLedger;
     // The ranking does not have the changes of this plan yet.
-    const load = assigner ? assigner.jointLeases(worker.id).length : worker.unanswered;
-    const hasRoom = load < (suspect ? 1 : concurrency) && worker.accepting && !worker.runsSuspect;
+    const hasRoom = worker.unanswered < (suspect ? 1 : concurrency) && worker.accepting && !worker.runsSuspect;
     if (hasRoom && serves(worker, state.feeds.get(feed)?.lane)) free.push(worker);
   }
   return free;
@@ -109,7 +107,7 @@ export function releaseRetries(state: PlanState): void {
       // It may have been cancelled.
       if (feed?.waitingRetry.has(task) && worker?.accepting && avoids(state, task, worker)) {
         const taker = room === undefined && takerOf(state, task);
-        if (taker) room = state.assigner ? PER_WINDOW : Math.max(1, batchFor(state, feed, taker));
+        if (taker) room = Math.max(1, batchFor(state, feed, taker));
         if (!room) break;
         room--;
       }

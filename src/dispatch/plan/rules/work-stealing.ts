@@ -58,7 +58,7 @@ export function revoke(state: PlanState, victim: WorkerLedger, count: number, co
 export const earliest = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
 
-/** Schedules a wake-up for the time when the next task may be handed out or taken back, or a policy is due. */
+/** Schedules a wake-up for the time when the next task may be handed out or taken back, or for `dueAt`. */
 export function scheduleWakeUp(
   state: PlanState,
   recheckAt: number | undefined,

@@ -20,7 +20,7 @@ const hasCode = (text: string, code: RegExp): boolean =>
   code.test(text) && code.test(text.replace(COMMENTS_AND_STRINGS, ''));
 
 /** A call, also as compilers write it, or a new name for the function. */
-const OWN_CALL = /\bexpose(Solvers?|BatchSolver|Scheduler)(\)?\s*[(<:]|\s+as\s)/;
+const OWN_CALL = /\bexpose(Solvers?|Scheduler)(\)?\s*[(<:]|\s+as\s)/;
 /** A piece of `expose-role.ts` that minifiers keep. */
 const OWN_BUNDLE = /connect: ?["'`]exposeSolver["'`]/;
 
@@ -28,7 +28,7 @@ const OWN_BUNDLE = /connect: ?["'`]exposeSolver["'`]/;
 export const callsExposeSolver = (text: string): boolean => OWN_BUNDLE.test(text) || hasCode(text, OWN_CALL);
 
 /** A call that is made as soon as its file loads. */
-const TOP_LEVEL_CALL = /(^(\w[\w .=]*)?|export default )(\(0, \w+\.)?expose(Solvers?|BatchSolver|Scheduler)\)?[(<]/m;
+const TOP_LEVEL_CALL = /(^(\w[\w .=]*)?|export default )(\(0, \w+\.)?expose(Solvers?|Scheduler)\)?[(<]/m;
 const RELATIVE_IMPORTS = /(?<=\b(?:from|import|require)[ (]*["'])\.\.?\/[^"'\n]+/g;
 
 /** Whether it has a function which calls `exposeSolver` or the like, and no such call of its own. */

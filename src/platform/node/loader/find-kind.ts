@@ -2,7 +2,7 @@ import type { Foreign } from '../../../base/interop/foreign-solver.js';
 import type { Loader } from './loader-mark.js';
 
 /** Exports may be the helpers of a file whose call of `exposeSolver` is under way. It gets so many ms. */
-const PATIENCE_MS = 250;
+const EXPOSE_TIMEOUT_MS = 250;
 /** Time after which a file that has loaded and offers nothing gets a warning, in ms. */
 const WARNING_MS = 900;
 
@@ -57,7 +57,7 @@ export function findKind(search: KindSearch): Promise<Foreign | (() => void)> {
       if (kind) return;
       search.later(() => kind || search.warn(), WARNING_MS);
       if (!plain) return;
-      await search.idle(search.isAnnounced && !imported ? Number.POSITIVE_INFINITY : PATIENCE_MS);
+      await search.idle(search.isAnnounced && !imported ? Number.POSITIVE_INFINITY : EXPOSE_TIMEOUT_MS);
       choose(plain);
     };
     const offer: Loader['offer'] = (begin, isOwn) => {

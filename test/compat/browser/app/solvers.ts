@@ -4,15 +4,10 @@ import { whatTravels } from './travellers.js';
 const namedWorker: WorkerOf<typeof import('./workers/named.worker.js')> = () =>
   new Worker(new URL('./workers/named.worker.ts', import.meta.url), { type: 'module' });
 
-const batchWorker: WorkerOf<typeof import('./workers/batch.worker.js')> = () =>
-  new Worker(new URL('./workers/batch.worker.ts', import.meta.url), { type: 'module' });
-
-export async function namesAndWindows(): Promise<unknown[]> {
+export async function namedSolvers(): Promise<unknown[]> {
   const named = openPool(namedWorker, { size: 1 });
-  const batch = openPool(batchWorker, { size: 1, window: { size: 2 } });
-  const windows = batch.map([...'abc!'], { deadLetters: { next: () => undefined } });
-  const results = await Promise.all([named.call.double(2), named.call.negate(2), windows]);
-  await Promise.all([named.close(), batch.close()]);
+  const results = await Promise.all([named.call.double(2), named.call.negate(2)]);
+  await named.close();
   return results;
 }
 

@@ -1,7 +1,7 @@
 // The diagrams that only doc comments show.
 import { join } from 'node:path';
 import { drainOnSignals, fromThread, openPool, solveWith, workerPool } from 'rearguard';
-import { inlineBatchWorker, inlineWorker } from 'rearguard/testing';
+import { inlineWorker } from 'rearguard/testing';
 import { Pool, spawn, type Worker } from 'rearguard/threads';
 import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
 import { concat, delay, type Observable, throwError } from 'rxjs';
@@ -130,19 +130,6 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
       });
     }
     return film.develop('Two solvers take turns in one worker', 20);
-  },
-
-  window: (film) => {
-    const scheduler = film.show('scheduler', letters('abcde', 2));
-    const called = film.marbles('solveBatch');
-    const worker = inlineBatchWorker(async (tasks: string[]) => {
-      for (const task of tasks) called(task);
-      await new Promise<void>((resolve) => at(3, resolve));
-      return tasks.map((task) => task.toUpperCase());
-    });
-    const window = { size: 3, withinMs: 9 * FRAME_MS };
-    watch(film.show('pool$', workerPool({ scheduler, worker, size: 1, window })));
-    return film.develop('window: up to 3 tasks in one call', 20);
   },
 
   'from-thread': (film) => {

@@ -1,0 +1,19 @@
+import { pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { distinct, groupBy, mergeMap, toArray } from 'rxjs';
+
+const worker: WorkerOf<typeof import('./model.worker.js')> = new URL('./model.worker.js', import.meta.url);
+
+pullFrom([
+  { model: 'en', text: 'hello' },
+  { model: 'de', text: 'Hallo' },
+  { model: 'en', text: 'hello' },
+  { model: 'en', text: 'world' },
+  { model: 'de', text: 'Welt' },
+])
+  .pipe(
+    distinct(({ model, text }) => `${model} ${text}`),
+    groupBy(({ model }) => model),
+    mergeMap((group$) => group$.pipe(solveWith(worker, { size: 1 }))),
+    toArray(),
+  )
+  .subscribe((lines) => console.log(lines.sort().join('\n')));

@@ -1,0 +1,16 @@
+import { solveWith, type WorkerInput } from 'rearguard';
+import { bufferTime, concatAll, filter, type OperatorFunction, pipe } from 'rxjs';
+import type { Row, RowResult } from './insert.worker.js';
+
+export function insertInBatches(
+  worker: WorkerInput<Row[], RowResult[]>,
+): OperatorFunction<Row, RowResult> {
+  return pipe(
+    // Emit a batch after 50 ms or 100 rows, whichever comes first.
+    bufferTime(50, null, 100),
+    filter((rows) => rows.length > 0),
+    // These capacities count batches, not rows.
+    solveWith(worker, { size: 2, queueCapacity: 4, resultCapacity: 4 }),
+    concatAll(),
+  );
+}

@@ -1,0 +1,48 @@
+import { Heap } from '../../base/collections/heap.js';
+import type { Task } from '../../base/contract/task.js';
+
+/** What a keyed queue knows about a task, from when it is queued until it has its outcome and gives up its key. */
+export interface Entry {
+  readonly task: Task;
+  readonly group: KeyGroup;
+  /** False once the task has been taken from the queue. */
+  isWaiting: boolean;
+  /** It counts against the concurrency of its key. */
+  holdsKey: boolean;
+  /** It was put back and keeps its place among results that are not ordered. */
+  isReturned: boolean;
+  /** Of tasks that could start, the highest rank goes first, then the lowest turn. */
+  rank: number;
+  turn: number;
+  /** Its position in the heap that holds it. */
+  place: number;
+}
+
+/** The waiting tasks of one key, and how much of its limits is in use. */
+export interface KeyGroup {
+  readonly key: unknown;
+  /** Most keys have one task, which needs no heap. */
+  first: Entry | undefined;
+  rest: Heap<Entry> | undefined;
+  /** Tasks that hold the key, and how many of them wait in this group. */
+  holders: number;
+  waitingHolders: number;
+  /** Attempts that were handed out in the current period of the rate. */
+  starts: number;
+  /** Number of waiting tasks that the limits would let start now. While it is above 0, `first` is offered to workers. */
+  ready: number;
+  /** Tasks wait, and the rate is used up. */
+  isThrottled: boolean;
+}
+
+export const byRank = (a: Entry, b: Entry): boolean => (a.rank === b.rank ? a.turn < b.turn : a.rank > b.rank);
+
+/** A returned task goes first: it may hold the last place among the results, without which no other can start. */
+export const byArrival = (a: Entry, b: Entry): boolean =>
+  a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;
+
+function setPlace(value: { place: number }, at: number): void {
+  value.place = at;
+}
+
+export const entryHeap = (before: typeof byRank): Heap<Entry> => new Heap<Entry>(before, setPlace);

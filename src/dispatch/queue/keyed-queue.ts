@@ -1,0 +1,163 @@
+import type { Task } from '../../base/contract/task.js';
+import type { KeyRules, QueueContext, TaskQueue } from '../../base/contract/task-queue.js';
+import { LEVEL_MS, NO_KEY } from '../../base/task-marks.js';
+import { KeyLimits, type Offers } from './key-limits.js';
+import { byRank, type Entry, entryHeap } from './keyed-entry.js';
+import { ResultSlots } from './ordered-result-slots.js';
+
+/**
+ * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is offered when the limits
+ * of its key allow it, and offered tasks are taken by rank.
+ */
+export class KeyedQueue implements TaskQueue, Offers {
+  size = 0;
+  returned = 0;
+  private readonly context: QueueContext;
+  private readonly entries = new Map<number, Entry>();
+  private readonly limits: KeyLimits;
+  private readonly offered = entryHeap(byRank);
+  private readonly offeredAgain = entryHeap(byRank);
+  private readonly places: ResultSlots | undefined;
+  private readonly rules: KeyRules;
+  private turns = 0;
+
+  constructor(rules: KeyRules, ordered: boolean, context: QueueContext) {
+    this.rules = rules;
+    this.context = context;
+    this.limits = new KeyLimits(rules, this);
+    this.places = ordered ? new ResultSlots() : undefined;
+  }
+
+  get ready(): number {
+    return this.limits.ready;
+  }
+
+  /** Tasks may not wait in a worker: a rate counts from when they are handed out. */
+  get startsAtOnce(): boolean {
+    return this.rules.rate !== undefined;
+  }
+
+  get wakeAt(): number | undefined {
+    return this.limits.wakeAt;
+  }
+
+  advance(): void {
+    this.limits.expire(this.context.now);
+  }
+
+  peek(fresh: number): Task | undefined {
+    return this.next(fresh)?.task;
+  }
+
+  push(task: Task): void {
+    const entry: Entry = {
+      task,
+      group: this.limits.groupOf(task.key),
+      isWaiting: true,
+      holdsKey: false,
+      isReturned: false,
+      rank: 0,
+      turn: task.id,
+      place: -1,
+    };
+    this.entries.set(task.id, entry);
+    this.size++;
+    this.limits.add(entry);
+  }
+
+  putBack(tasks: readonly Task[]): void {
+    for (const task of tasks) {
+      const entry = this.entries.get(task.id) as Entry;
+      entry.isReturned = !this.places;
+      this.size++;
+      this.returned++;
+      this.limits.add(entry);
+    }
+  }
+
+  take(count: number, fresh: number): Task[] {
+    const taken: Task[] = [];
+    let room = fresh;
+    while (taken.length < count) {
+      const entry = this.next(room);
+      if (!entry || (entry.task.suspect && taken.length > 0)) break;
+      room -= this.cost(entry);
+      taken.push(this.start(entry));
+      if (entry.task.suspect) break;
+    }
+    return taken;
+  }
+
+  rest(key: unknown, isResting: boolean): void {
+    const { limits } = this;
+    if (isResting) limits.resting.add(key);
+    else limits.resting.delete(key);
+    if (key !== NO_KEY) return limits.update(limits.groupOf(key));
+    for (const { group } of this.entries.values()) if (group.key === NO_KEY) limits.update(group);
+  }
+
+  settled(tasks: readonly Task[]): void {
+    for (const { id } of tasks) {
+      const entry = this.entries.get(id);
+      if (entry) this.forget(entry);
+    }
+  }
+
+  skip({ seq }: Task): void {
+    this.places?.remove(seq);
+  }
+
+  remove(task: Task): boolean {
+    const entry = this.entries.get(task.id);
+    if (!entry?.isWaiting) return false;
+    this.size--;
+    if (this.cost(entry) === 0) this.returned--;
+    this.places?.remove(task.seq);
+    this.forget(entry);
+    return true;
+  }
+
+  clear(): Task[] {
+    return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
+  }
+
+  offer(entry: Entry): void {
+    const { task, holdsKey } = entry;
+    // To be fair, a task counts as arrived when its key is ready for it: behind the first tasks of all other keys.
+    const goesLast = this.rules.fair && !holdsKey;
+    if (goesLast) entry.turn = this.turns++;
+    if (!this.places) entry.rank = task.priority * LEVEL_MS - (goesLast ? this.context.now : task.queuedAt);
+    if (entry.isReturned) return this.offeredAgain.push(entry);
+    this.offered.push(entry);
+  }
+
+  withdraw(entry: Entry): void {
+    (entry.isReturned ? this.offeredAgain : this.offered).removeAt(entry.place);
+  }
+
+  private next(fresh: number): Entry | undefined {
+    const first = this.offered.peek();
+    const again = this.offeredAgain.peek();
+    return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
+  }
+
+  /** Returns how many new places among the results a task needs. */
+  private cost({ task, isReturned }: Entry): number {
+    return this.places ? this.places.cost(task.seq) : Number(!isReturned);
+  }
+
+  private start(entry: Entry): Task {
+    this.size--;
+    // The task leaves with one place. The others belong to the tasks that it overtakes.
+    this.returned += this.cost(entry) - 1;
+    this.places?.take(entry.task.seq);
+    // A task that is passed over makes no attempt, so it does not count against a rate.
+    this.limits.start(entry, entry.task === this.context.passedOver ? undefined : this.context.sendTime);
+    return entry.task;
+  }
+
+  private forget(entry: Entry): void {
+    this.limits.release(entry);
+    this.entries.delete(entry.task.id);
+  }
+}

@@ -1,0 +1,89 @@
+import type { PerKey, Rate, SolveOptions } from '../../base/contract/pool-options.js';
+import type { KeyRules } from '../../base/contract/task-queue.js';
+import { asGiven } from '../../base/interop/pollution.js';
+import {
+  flag,
+  isWhole,
+  milliseconds,
+  need,
+  nested,
+  or,
+  type Rule,
+  type Rules,
+  refusal,
+  whole,
+} from '../../platform/option-rules.js';
+
+/** The options that a stream has for its tasks, and an open pool for its calls. */
+export interface KeyOptions {
+  readonly perKey?: PerKey | undefined;
+}
+
+export const rateRule: Rule<Rate | undefined> = or(nested({ limit: whole(1), perMs: milliseconds }));
+
+export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; rate: Rate | undefined }> => ({
+  concurrency: or(
+    need<number>(
+      'a whole number from 1, or Infinity',
+      (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
+    ),
+    concurrency,
+  ),
+  rate: rateRule,
+});
+
+export const keyOptionRules = (): Rules<Required<KeyOptions>> => ({
+  perKey: or(
+    nested<PerKey>({
+      ...limitRules(undefined),
+      fair: or(flag),
+    }),
+  ),
+});
+
+/** Applies the defaults. */
+export function keyRulesOf(options: KeyOptions): KeyRules {
+  const { perKey } = asGiven(options);
+  const { concurrency = 1, rate, fair = false } = asGiven(perKey);
+  return { concurrency, rate, fair };
+}
+
+type StreamOptions = KeyOptions & { readonly [K in 'key' | 'ordered']?: unknown };
+
+/** @throws OptionError: an option of a stream lacks the one that it refines, or contradicts another */
+export function checkKeyOptions({ key, perKey, ordered }: StreamOptions): void {
+  if (perKey && !key) throw refusal('key', key, 'a function that returns the key of a task where there is perKey');
+  checkFairness(perKey, ordered);
+}
+
+function checkFairness(perKey: PerKey | undefined, ordered: unknown): void {
+  if (asGiven(perKey).fair && ordered)
+    throw refusal('perKey.fair', true, 'left out where results come in the order of their tasks');
+}
+
+/**
+ * Returns the options in which the stream behind `pool.map` differs from others.
+ *
+ * @throws OptionError: an option would change the order of the array
+ */
+export function mapOptions<T, R, P>(
+  given: SolveOptions<T, R, P> | undefined,
+): { ordered: true; resultCapacity?: number; resultBytes?: number } {
+  const {
+    ordered = true,
+    priority,
+    journal,
+    processResult,
+    resultCapacity,
+    resultBytes = Number.POSITIVE_INFINITY,
+    perKey,
+  } = asGiven(given);
+  const wanted = 'left out of map(), which returns all results in the order of their tasks (use solve() or iterate())';
+  if (!ordered) throw refusal('ordered', ordered, wanted);
+  if (priority) throw refusal('priority', priority, wanted);
+  if (journal) throw refusal('journal', journal, wanted);
+  checkFairness(perKey, ordered);
+  // The array keeps every result anyway, so a slow task need not hold up the workers.
+  if (processResult) return { ordered };
+  return resultCapacity ? { ordered, resultBytes } : { ordered, resultBytes, resultCapacity: 2 ** 30 };
+}

@@ -1,0 +1,36 @@
+import { join } from 'node:path';
+import { fileJournal } from 'rearguard/journal';
+import { expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../support/footprint.js';
+import { folder } from '../support/journaled.js';
+import { all, closed, type Deed, echoes, open } from '../support/mission.js';
+
+expectNothingLeftBehind();
+
+const HOUR_MS = 3_600_000;
+const fatalOnce: Deed = { do: 'inTurn', value: 'again', turns: [{ do: 'exit', code: 9 }, { do: 'echo' }] };
+
+it('keeps keys when a worker is lost, and leaves no timer of a rate', async () => {
+  const pool = open();
+  const perKey = { concurrency: 2, rate: { limit: 5, perMs: HOUR_MS } };
+  expect(await pool.map([fatalOnce, ...echoes(3)], { key: () => 1, perKey })).toEqual(['again', 0, 1, 2]);
+  expect(await closed(pool)).toMatchObject({ done: 4, retried: 1, lostWorkers: 1 });
+});
+
+it.each([
+  ['keys', {}],
+  ['limits', { perKey: { rate: { limit: 3, perMs: HOUR_MS } } }],
+])('resumes an ordered stream with %s from a journal that has more results than there is room for', async (_, more) => {
+  const pool = open({ size: 1 });
+  const options = {
+    journal: fileJournal(join(folder(), 'job.journal'), { replay: 'results' }),
+    id: ({ value }: Deed) => String(value),
+    key: () => 1,
+    ...more,
+    ordered: true,
+    resultCapacity: 2,
+  };
+  for await (const value of pool.iterate(echoes(6), options)) if (value === 2) break;
+  expect(await all(pool.solve(echoes(6), options))).toEqual([0, 1, 2, 3, 4, 5]);
+  await closed(pool);
+});
