@@ -13,9 +13,9 @@ const refusal = (name: string, wanted: string, text: string): UsageError =>
 
 export const asText: Read<string> = (text) => text;
 
-export function wholeNumber(text: string, name: string, from = 1): number {
-  if (/^\d+$/.test(text) && Number(text) >= from && Number.isSafeInteger(Number(text))) return Number(text);
-  throw refusal(name, `a whole number from ${from}`, text);
+export function wholeNumber(text: string, name: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number.isSafeInteger(Number(text))) return Number(text);
+  throw refusal(name, 'a whole number from 1', text);
 }
 
 export const oneOf =

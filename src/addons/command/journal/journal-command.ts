@@ -2,13 +2,13 @@ import { Buffer } from 'node:buffer';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
-import { RearguardError } from '../../../base/errors/error-classes.js';
 import { originalError } from '../../../base/errors/original-error.js';
 import { type JournalContent, readFailed, readJournal } from '../../journal/read-journal.js';
 import { withPlace } from '../../monitor/report/error-place.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
 import { helpOf, parseCommandLine, toggle } from '../flags.js';
+import { printFailure } from '../print-failure.js';
 import { jsonLine, plainLine, taskLine } from '../run/json-line.js';
 
 const FLAGS = {
@@ -18,7 +18,7 @@ const FLAGS = {
   help: toggle(),
 };
 
-export const JOURNAL_HELP: string = `rearguard journal FILE  tells what a journal of rearguard run holds
+const HELP = `rearguard journal FILE  tells what a journal of rearguard run holds
 
 ${helpOf(FLAGS, 13)}`;
 
@@ -33,7 +33,7 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
     const { given, others } = parseCommandLine(args, FLAGS, true);
     const [file] = others;
     const textOf = given.lines ? plainLine : jsonLine;
-    if (given.help) await print([JOURNAL_HELP]);
+    if (given.help) await print([HELP]);
     else if (file === undefined || others.length > 1) throw new UsageError('one FILE is needed: a journal');
     else if (given.results && given.failed) throw new UsageError('--results and --failed exclude each other');
     else if (given.results) await print(results(readJournal(file), textOf));
@@ -42,10 +42,7 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
   } catch (error) {
     // Nobody reads the rest.
     if ((error as NodeJS.ErrnoException).code === 'EPIPE') return;
-    const isUsage = error instanceof UsageError;
-    const text = isUsage || error instanceof RearguardError ? error.message : describeThrown(error);
-    process.stderr.write(`rearguard journal: ${text}\n${isUsage ? 'Try rearguard journal --help\n' : ''}`);
-    process.exitCode = isUsage ? 2 : 1;
+    process.exitCode = printFailure('rearguard journal', error);
   }
 }
 

@@ -34,8 +34,7 @@ export function checkInputs(files: readonly string[]): void {
  * @throws UsageError: there is no such file.
  */
 export function checkWorkerFile(worker: URL): void {
-  if (worker.protocol === 'file:' && fileVersion(worker) === undefined)
-    throw new UsageError(`there is no worker file ${fileURLToPath(worker)}`);
+  if (fileVersion(worker) === undefined) throw new UsageError(`there is no worker file ${fileURLToPath(worker)}`);
 }
 
 export function openInput(file: string): Readable {

@@ -27,9 +27,7 @@ export function checkDistinct({ files, worker, journal, output, dead, report, tr
     (file): Use =>
       file === STDIN ? { name: 'standard input', file: stdinFd(), kind: 'tasks' } : { name: file, file, kind: 'tasks' },
   );
-  if (worker.protocol === 'file:') {
-    uses.push({ name: fileURLToPath(worker), file: fileURLToPath(worker), kind: 'worker' });
-  }
+  uses.push({ name: fileURLToPath(worker), file: fileURLToPath(worker), kind: 'worker' });
   const firstWritten = uses.length;
   uses.push(
     { name: 'standard output', file: process.stdout.fd, kind: 'stream' },

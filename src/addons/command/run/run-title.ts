@@ -5,7 +5,7 @@ import type { RunArguments } from './run-arguments.js';
 
 /** Names the job and its input, for a report. A report is passed around, so it has no address of a server and no login. */
 export function titleOf({ worker, files, queue, options: { solver } }: RunArguments): { job: string; input: string } {
-  const name = fileName(worker);
+  const name = shortPath(fileURLToPath(worker));
   return {
     job: solver === undefined ? name : `${name}, solver ${solver}`,
     input: queue
@@ -13,5 +13,3 @@ export function titleOf({ worker, files, queue, options: { solver } }: RunArgume
       : files.map((file) => (file === STDIN ? 'standard input' : file)).join(', '),
   };
 }
-
-const fileName = (url: URL): string => (url.protocol === 'file:' ? shortPath(fileURLToPath(url)) : url.href);
