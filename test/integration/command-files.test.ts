@@ -135,3 +135,15 @@ describe('the results of a run with a journal', () => {
     expect({ names, f: read('f') }).toEqual({ names: ['f'], f: 'mine' });
   });
 });
+
+it('inserts the result of a retried task at its position in an ordered --output file', async () => {
+  const run = 'rearguard run worker.mjs tasks --size 1 --lines --ordered --journal job --output out --retry-failed';
+  const { stdout, stderr, read } = await shell(`FAIL=b ${run}; echo $?; cp out first; ${run}; echo $?`, {
+    'worker.mjs': 'export default (task) => { if (task === process.env.FAIL) throw new Error(); return task; };',
+    tasks: 'a\nb\nc\n',
+  });
+  expect(stdout).toBe('1\n0\n');
+  expect(read('first')).toBe('a\nc\n');
+  expect(stderr).toContain('normal if an earlier run left a task out');
+  expect(read('out')).toBe('a\nb\nc\n');
+});

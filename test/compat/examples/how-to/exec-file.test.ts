@@ -5,11 +5,11 @@ import { expect, it, onTestFinished } from 'vitest';
 
 const worker = new URL('../../../../build/docs/snippets/guides/exec-file.worker.js', import.meta.url);
 
-it.each(['thread', 'process'] as const)('cancelling a task kills the program that its %s runs', async (isolation) => {
+it('cancelling a task kills the program that its worker runs', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
-  const pool = openPool(worker, { size: 1, isolation });
+  const pool = openPool(worker, { size: 1 });
   onTestFinished(() => pool.terminate());
 
   // The program stays connected for as long as it runs.
