@@ -1,21 +1,10 @@
-// Starts a Redis for the benches and tests on a free port, in a temporary folder, with AOF everysec.
-import { execFileSync, spawn } from 'node:child_process';
+// Starts a Redis for the tests on a free port, in a temporary folder, with AOF everysec.
+import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { freePorts, mortally, tie } from './nats/nats-server.mjs';
-
-export const NO_REDIS = 'no redis-server on the PATH: apt-get install redis-server';
-
-/** @returns {string | undefined} */
-export function redisVersion() {
-  try {
-    return /v=(\S+)/.exec(execFileSync('redis-server', ['--version'], { encoding: 'utf8' }))?.[1];
-  } catch {
-    return undefined;
-  }
-}
 
 export async function startRedis() {
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-redis-'));
