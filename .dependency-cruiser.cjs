@@ -66,7 +66,7 @@ module.exports = {
       path: 'node_modules/threads/|^dist/threads-js/',
     }),
 
-    // These keep Node and the worker runtime out of browser bundles.
+    // These keep Node out of browser bundles.
     forbid(
       'no-node-builtins',
       outside(folders('platform/node', 'addons/(journal|nats|monitor/report|plugin|command)')),

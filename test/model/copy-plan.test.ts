@@ -47,6 +47,7 @@ const unfolded = (plan: PlanState) => ({
   feedRanking: inOrder(plan.feedRanking),
   accountRanking: inOrder(plan.accountRanking),
   heldBack: inOrder(plan.heldBack),
+  queueTimers: inOrder(plan.queueTimers),
   feeds: [...plan.feeds.values()].map((feed) => ({
     ...feed,
     queue: tasksIn(feed.queue),

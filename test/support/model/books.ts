@@ -172,7 +172,6 @@ export class Books {
     must(!this.isSettled(task.id), 'one outcome', () => ({ task: task.id, before: this.fates[task.id], now: fate }));
     for (let id = this.fates.length; id < task.id; id++) this.fates[id] = undefined;
     this.fates[task.id] = fate;
-    // A duplicate has the attempts of its leader.
     if (this.begun[task.id])
       this.repeats[feed] =
         (this.repeats[feed] ?? 0) +

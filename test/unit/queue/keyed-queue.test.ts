@@ -20,7 +20,7 @@ function queueOf(tasks: readonly Task[], kind: { ranked?: boolean; ordered?: boo
 }
 
 /** Returns the number of entries that a keyed queue keeps for its keys. */
-const keysIn = (queue: TaskQueue): number => Reflect.get(queue, 'limits').lines.size;
+const keysIn = (queue: TaskQueue): number => Reflect.get(queue, 'limits').groups.size;
 
 describe('a queue with keys', () => {
   test('gives out one task of each key at a time, in the order they came', () => {
