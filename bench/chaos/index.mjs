@@ -3,7 +3,7 @@
 //   npm run chaos -- --seed 1 --tasks 5000 --seeds 20   seeds 1 to 20
 //   npm run chaos -- --minutes 10                       as many seeds as there is time for
 //   npm run chaos -- --isolation process                with worker processes, which also crash
-//   npm run chaos -- --lasting threads       --seeds 20 sick workers, outages and resizing on an open pool
+//   npm run chaos -- --lasting threads       --seeds 20 broken workers, outages and resizing on an open pool
 //   npm run chaos -- --soak 30                          the same for 30 minutes, on pools that stay open
 import { parseArgs } from 'node:util';
 import { runApart } from './apart.mjs';

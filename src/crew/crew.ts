@@ -188,9 +188,12 @@ export class Crew {
     if (wasFixed !== this.isFixed) for (const worker of this.workers.values()) this.lifecycle.watchIdle(worker);
   }
 
-  /** Whether a worker is not ready yet. */
+  /** Whether a worker is starting or about to start. Slots that are down do not count. */
   get isStarting(): boolean {
-    return [...this.workers.values()].some(({ phase }) => phase === 'starting');
+    return (
+      this.slotManager.isAwaiting ||
+      [...this.workers.values()].some(({ phase, slot }) => phase === 'starting' && !slot.isDown)
+    );
   }
 
   /** Sends a frame to a worker. Throws, and sends nothing, if a value in the frame cannot be cloned. */
@@ -247,7 +250,7 @@ export class Crew {
   }
 
   /** Gives a worker no new tasks and replaces it. If it `isBroken`, its `teardown` may fail. */
-  recycle(id: WorkerId, isBroken = true): void {
+  private recycle(id: WorkerId, isBroken: boolean): void {
     const worker = this.workers.get(id);
     if (!worker) return;
     worker.spoiled = isBroken ? 'broken' : (worker.spoiled ?? 'asked');

@@ -35,8 +35,6 @@ export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, Task
   setWantedWorkers(workers: number): void;
   /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
   setHeldWorkers?(count: number, isStarving: boolean): boolean;
-  /** Reports a worker that should be replaced, with an error that a task had there. */
-  sick?(worker: WorkerId, error: unknown): void;
   warn?(message: string): void;
   readonly serializer?: PoolSerializer | undefined;
   readonly checkClones?: CloneCheck | undefined;
@@ -131,6 +129,11 @@ export class Dispatcher {
     this.planner.record(note);
   }
 
+  /** Records whether any worker is starting. A retry may wait for it. */
+  setWorkersStarting(isStarting: boolean): void {
+    this.record({ type: 'workers-starting', isStarting, at: this.now() });
+  }
+
   /** Processes all events that `work` applies together. */
   together(work: () => void): void {
     const { busy } = this;
@@ -169,10 +172,15 @@ export class Dispatcher {
     held.update(planner);
     const holder = held.newHolder(state);
     if (holder !== undefined) return this.apply({ type: 'holds-pool', feed: holder });
-    const { count, isStarving } = held;
-    config.setWantedWorkers(Math.max(planner.wantedWorkers, isStarving ? count + 1 : 0));
-    if (count + before === 0) return;
-    const isStuck = config.setHeldWorkers?.(count, isStarving) && isStarving;
+    const { count, isStarving, blocksRetry } = held;
+    const unusable = blocksRetry ? state.workers.size : count;
+    config.setWantedWorkers(Math.max(planner.wantedWorkers, isStarving ? unusable + 1 : 0));
+    const isStuck = count + before > 0 && config.setHeldWorkers?.(count, isStarving) && isStarving;
+    const canAddWorker = !isStuck && !(blocksRetry && state.startingSince === undefined);
+    if (canAddWorker !== state.canAddWorker) {
+      if (!canAddWorker) return this.apply({ type: 'no-spare-worker' });
+      this.record({ type: 'can-add-worker' });
+    }
     if (isStuck && !this.hasWarned) config.warn?.(held.describe(state));
     this.hasWarned = count > 0 && (this.hasWarned || isStuck === true);
   }
@@ -350,16 +358,12 @@ export class Dispatcher {
         this.held.watch(feed);
         return this.consumed(feed, this.feeds.get(feed)?.parts(worker, task, values));
       }
-      case 'discard':
-        return this.feeds.get(command.feed)?.discard?.(command.task, command.count);
       case 'ended':
         return this.feeds.get(command.feed)?.ended(command.task);
       case 'fail':
         return this.feeds.get(command.feed)?.fail(command.task, command.last);
       case 'fatal':
         return this.feeds.get(command.feed)?.fatal(command.error);
-      case 'sick':
-        return this.config.sick?.(command.worker, command.error);
       case 'cancel':
         return this.feeds.get(command.feed)?.cancel(command.tasks, command.reason);
       case 'delay':

@@ -13,6 +13,8 @@ export class HeldWorkers {
   count = 0;
   /** A worker is held, and a task finds none. */
   isStarving = false;
+  /** That task is a retry, which avoids the workers that are not held. */
+  blocksRetry = false;
   /** The feeds that have had results of a running task. */
   private readonly feeds = new Set<FeedId>();
   private waiting: Task[] = [];
@@ -33,6 +35,7 @@ export class HeldWorkers {
     }
     this.count = 0;
     this.isStarving = false;
+    this.blocksRetry = false;
     if (this.waiting.length > 0) this.countWorkers(planner);
   }
 
@@ -69,6 +72,8 @@ export class HeldWorkers {
     }
     // A task that was given up is about to free its slot.
     const couldStart = !state.paused && remainingByRate(state.rateLimiter) > 0 && state.totals.abandoned === 0;
-    this.isStarving = this.count > 0 && couldStart && (hasTasksBehind || planner.hasReadyTask);
+    if (this.count === 0 || !couldStart) return;
+    this.blocksRetry = planner.hasBlockedRetry;
+    this.isStarving = hasTasksBehind || this.blocksRetry || planner.hasReadyTask;
   }
 }

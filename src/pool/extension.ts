@@ -9,7 +9,6 @@ export { type CancelTimer, type StartTimer, timersOf } from '../crew/timers.js';
 export { DeadlineTimer } from '../dispatch/deadline-timer.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
 export { ObserverHub } from '../dispatch/observer-hub.js';
-export { OutlierDetector } from '../dispatch/outlier-detector.js';
 export type { DispatchGate, GateState } from '../dispatch/plan/model/dispatch-gate.js';
 export type { PlanEvent } from '../dispatch/plan/model/events-and-commands.js';
 export type { FeedConfig } from '../dispatch/plan/model/feed.js';
@@ -22,7 +21,6 @@ export {
   ABANDONED,
   type Abandonment,
 } from '../dispatch/plan/model/worker-ledger.js';
-export { RETRY_WAIT_MS } from '../dispatch/plan/rules/retry-elsewhere.js';
 export { retryAfter } from '../dispatch/retry-policy.js';
 export { taskError, timeoutError } from '../dispatch/task-errors.js';
 export { scanTimeouts, type TimedTask, type TimedWorker } from '../dispatch/timeout-scan.js';
@@ -61,4 +59,4 @@ export { type Destination, SOURCE, sourceFor, streamFrom, streamOf } from './str
 export { streams } from './streams/result-streams.js';
 export type { KeptResults, KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
 export { assemblePool } from './topology.js';
-export { noWorkersError, sickWarning } from './worker-events.js';
+export { noWorkersError } from './worker-events.js';

@@ -5,7 +5,7 @@ import type { Rerun } from '../base/contract/pool-options.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { OpenSource } from '../base/contract/source.js';
-import type { Inherited, KeyAndPriority, Task, WorkerId } from '../base/contract/task.js';
+import type { Inherited, KeyAndPriority, Task } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { PoolClosedError } from '../base/errors/error-classes.js';
 import type { Crew } from '../crew/crew.js';
@@ -80,7 +80,7 @@ export interface FeedRequest {
 
 /** What a pool needs of its workers, wherever they are. The optional methods of `Crew` concern only this machine. */
 export interface PoolCrew
-  extends Pick<Crew, 'isStopping' | 'send' | 'revokeUnstarted' | 'broadcast' | 'stop' | 'terminate'>,
+  extends Pick<Crew, 'isStarting' | 'isStopping' | 'send' | 'revokeUnstarted' | 'broadcast' | 'stop' | 'terminate'>,
     Partial<
       Pick<
         Crew,
@@ -92,15 +92,11 @@ export interface PoolCrew
         | 'setWantedWorkers'
         | 'setHeldWorkers'
         | 'terminateWorker'
-        | 'recycle'
-        | 'isStarting'
         | 'keepProcessAlive'
       >
     > {
   /** Number of workers on other machines. */
   readonly size?: number;
-  /** Deals with a sick worker on another machine. */
-  sick?(worker: WorkerId, error: unknown): void;
   /** Puts hosts in the place of workers. */
   describe?(status: PoolStatus): PoolStatus;
 }

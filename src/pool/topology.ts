@@ -41,12 +41,10 @@ export function assemblePool(
       watch: observers,
       setHeldWorkers: (count, isStarving) =>
         crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
-      sick: (worker, error) => (crew.sick ? crew.sick(worker, error) : engine.workers.sick(worker, error)),
       changed: () => engine.changed(),
     });
     // Results of `run()` calls: their promises.
     const calls = () => promiseSink({ later: settings.later, told: () => engine.changed() });
-    if (open) observers.add(engine.workers.outliers);
     open?.logs?.connect(engine.logs$, observers);
     open?.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
     return { membership, crew, dispatcher, calls, observers, lingering: open?.lingering, warn };

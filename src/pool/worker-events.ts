@@ -1,7 +1,6 @@
 import type { MemberState } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
 import type { WorkerId } from '../base/contract/task.js';
-import { describeThrown } from '../base/errors/describe-thrown.js';
 import { SpawnError } from '../base/errors/error-classes.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import type { SerializerOffer } from '../base/wire/serializer-sample.js';
@@ -11,7 +10,6 @@ import type { CrewEvents, Outage } from '../crew/crew.js';
 import type { Loss } from '../crew/link/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
-import { OutlierDetector } from '../dispatch/outlier-detector.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
 import type { Shutdown } from '../quorum/shutdown.js';
 import type { PoolCrew } from './pool-types.js';
@@ -40,11 +38,6 @@ export interface WorkerEventsPool {
 export class WorkerEvents implements CrewEvents {
   lostWorkers = 0;
   presentOutage: Outage | undefined;
-  readonly outliers: OutlierDetector<WorkerId> = new OutlierDetector(
-    (id) => (this.pool.stages.dispatcher.state.workers.get(id)?.isRetiring === false ? id : undefined),
-    (id, error) => this.sick(id, error),
-  );
-  private hasWarnedOfSick = false;
   private readonly pool: WorkerEventsPool;
 
   constructor(pool: WorkerEventsPool) {
@@ -57,7 +50,11 @@ export class WorkerEvents implements CrewEvents {
   }
 
   startCancelled(id: WorkerId): void {
-    this.pool.stages.membership.removeWorker(id);
+    const { dispatcher, membership } = this.pool.stages;
+    membership.removeWorker(id);
+    this.expectWorkers();
+    // Retries may have been waiting for this worker.
+    if (dispatcher.state.avoiding.size > 0) dispatcher.apply({ type: 'woken' });
     this.pool.changed();
   }
 
@@ -107,8 +104,8 @@ export class WorkerEvents implements CrewEvents {
 
   workerExited(id: WorkerId, replaced: boolean): void {
     const { dispatcher, membership } = this.pool.stages;
-    this.outliers.forget(id);
     if (replaced) membership.removeWorker(id);
+    this.expectWorkers();
     dispatcher.apply({ type: 'worker-gone', worker: id });
   }
 
@@ -121,22 +118,12 @@ export class WorkerEvents implements CrewEvents {
     this.pool.failAll(noWorkersError(loss));
   }
 
-  sick(id: WorkerId, error: unknown): void {
-    const { crew, warn } = this.pool.stages;
-    if (!this.hasWarnedOfSick) warn(sickWarning(`worker ${id} is replaced`, error));
-    this.hasWarnedOfSick = true;
-    crew.recycle?.(id);
-  }
-
-  /** The first worker to be ready may be sick, so its retries wait for the others. */
+  /** The first worker to be ready may be broken, so its retries wait for the others. */
   private expectWorkers(): void {
     const { crew, dispatcher } = this.pool.stages;
-    dispatcher.record({ type: 'workers-expected', until: crew.isStarting ? Number.POSITIVE_INFINITY : 0 });
+    dispatcher.setWorkersStarting(crew.isStarting);
   }
 }
-
-export const sickWarning = (measure: string, error: unknown): string =>
-  `${measure}, because it seems sick: one task after the other fails there${error === undefined ? '' : ` (${describeThrown(error)})`}`;
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
   new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause });

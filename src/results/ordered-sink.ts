@@ -131,11 +131,6 @@ export function orderedSink(
       else held.set(task.seq, { worker, task, parts: [...values], isOver: false });
       return 0;
     },
-    discard(task, count) {
-      const before = held.get(task.seq) as HeldParts | undefined;
-      before?.parts.splice(-count, count);
-      if (before?.parts.length === 0) held.delete(task.seq);
-    },
     ended: (task) => end([task], () => inner.ended(task)),
     fail: (task, last, taken) => end([task], () => inner.fail(task, last, taken)),
     cancel: (tasks, reason) => end(tasks, (some) => inner.cancel(some, reason)),

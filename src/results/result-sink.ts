@@ -29,8 +29,6 @@ export interface ResultSink {
    * Takes results of a task that is not settled yet, in order. Returns how many of them the consumer has taken already.
    */
   parts(worker: WorkerId, task: Task, values: readonly unknown[]): number;
-  /** Discards the last `count` results of a task whose turn has not come. Present only if results are ordered. */
-  discard?: ((task: Task, count: number) => void) | undefined;
   /** A task is done that gave several results, or none. All of them were passed to `parts` before. */
   ended(task: Task): void;
   /** `taken` is called once the consumer has accepted the failure as the outcome of the task, if it does. */

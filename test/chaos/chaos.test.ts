@@ -11,7 +11,7 @@ it.each([1, 2, 3, 6])(
 );
 
 it.each(['threads', 'processes'])(
-  'an open pool of %s outlives sick workers, outages and resizing, and its crew is whole at the end',
+  'an open pool of %s outlives broken workers, outages and resizing, and its crew is whole at the end',
   async (lasting) => {
     expect((await runApart({ lasting, seed: 1 })).violations).toEqual([]);
   },

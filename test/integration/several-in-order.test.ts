@@ -95,18 +95,37 @@ it('with rerun: fail such a task is a dead letter, and what it gave before has i
   expect(letters.map(({ index }) => index)).toEqual([1]);
 });
 
-it('a task makes way for the one before it where there is one place', async () => {
-  pool = open({ size: 1 });
-  const log = new Int32Array(new SharedArrayBuffer(12));
-  const tasks = [
-    { way: 'throws', count: 3, after: 0 },
-    { way: 'numbers', count: 1_000, log },
-  ];
-  const retry = { attempts: 2, delay: 50 };
-  const results = await all(pool.solve(tasks, { ordered: true, resultCapacity: 8, retry }));
-  expect(results).toEqual([...numbers(3), ...numbers(1_000)]);
-  // One generator was closed, and another one ran to its end.
-  expect(Atomics.load(log, 1)).toBe(2);
+describe('the first task has to run again while a later one holds the only worker', () => {
+  const retry = { attempts: 2, delay: 200 };
+
+  it.each([
+    ['a retry', 'throws', {}],
+    ['a retry, in a batch', 'throws', { batch: 4 }],
+    ['a retry, on a worker that is being recycled', 'throws', { recycle: { afterTasks: 2 } }],
+    ['a crash', 'crash', { concurrency: 2 }],
+  ])('memory stays bounded after %s', async (_, way, options) => {
+    pool = open({ size: 1, ...options });
+    const log = new Int32Array(new SharedArrayBuffer(12));
+    const tasks = [
+      { way, count: 3, after: 0, log },
+      { way: 'numbers', log },
+    ];
+    const results$ = pool.solve(tasks, { ordered: true, resultCapacity: 8, retry });
+    expect(await all(results$.pipe(take(5)))).toEqual([0, 1, 2, 0, 1]);
+    expect(Atomics.load(log, 0)).toBeLessThan(50);
+  });
+
+  it.each([0, 1])('the later task runs once with %d spare workers', async (spareWorkers) => {
+    pool = open({ size: 1, spareWorkers });
+    const log = new Int32Array(new SharedArrayBuffer(12));
+    const tasks = [
+      { way: 'throws', count: 3, after: 0 },
+      { way: 'numbers', count: 1_000, log },
+    ];
+    const results = await all(pool.solve(tasks, { ordered: true, resultCapacity: 8, retry }));
+    expect(results).toEqual([...numbers(3), ...numbers(1_000)]);
+    expect(Atomics.load(log, 1)).toBe(1);
+  });
 });
 
 it('a consumer that leaves leaves nothing behind', async () => {

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { SIZE } from './site.mjs';
 import { check, eventually, expectFailures, RETRY, textOf, WAYS, whole, work } from './work.mjs';
 
-/** Sicknesses that the worker itself recognises, so that it starts no further task. */
+/** Defects that the worker itself recognises, so that it starts no further task. */
 const KNOWN = ['trap', 'wrappedTrap', 'listed', 'asking'];
 
 /** Draws the numbers of some tasks, one from each of `parts` equal parts. */
@@ -16,8 +16,8 @@ const spoiling = (spoils) => async (site, job, dice) => {
 };
 
 const EPISODES = {
-  /** With `retry`, one sick worker of four costs no task. */
-  'sick worker': spoiling('plain'),
+  /** With `retry`, one broken worker of four costs no task. */
+  'broken worker': spoiling('plain'),
 
   /** Without `retry`, a trap fails only its own task. */
   async traps(site, job, dice) {
@@ -100,7 +100,7 @@ const EPISODES = {
       work(site, { count, retry: RETRY, taskAt: (n) => ({ exits: n + 1 === exitAt }) }),
     ]);
     for (const error of results.flatMap(({ failures }) => [...failures.values()]))
-      check(/sick|unreachable|the database is away/.test(textOf(error)), `a task failed of ${textOf(error)}`);
+      check(/broken|unreachable|the database is away/.test(textOf(error)), `a task failed of ${textOf(error)}`);
     await Promise.all(changes);
     await site.resize(SIZE);
   },

@@ -1,4 +1,4 @@
-// A worker that can fall sick: it stays alive, and fails every call at once.
+// A worker that can break: it stays alive, and fails every call at once.
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
@@ -10,29 +10,29 @@ const trap = new WebAssembly.Instance(new WebAssembly.Module(TRAPPING)).exports.
 const name = `${process.pid}.${threadId}`;
 const cell = new Int32Array(new SharedArrayBuffer(4));
 
-const SICKNESSES = {
+const DEFECTS = {
   plain() {
-    throw new Error('sick: for no known reason');
+    throw new Error('broken: for no known reason');
   },
   trap,
   wrappedTrap() {
     try {
       trap();
     } catch (cause) {
-      throw new Error('sick: after a trap', { cause });
+      throw new Error('broken: after a trap', { cause });
     }
   },
   listed() {
-    throw Object.assign(new Error('sick: with a code'), { code: 'ESPOILED' });
+    throw Object.assign(new Error('broken: with a code'), { code: 'ESPOILED' });
   },
   asking(context) {
     context.recycleWorker();
-    throw new Error('sick: and knows it');
+    throw new Error('broken: and knows it');
   },
 };
 
 let folder;
-let sickness;
+let defect;
 
 /** Asks once for a wait, and then returns whether the task came back too early. The next worker finds the time in a file. */
 function isEarly({ id, waitMs }) {
@@ -51,10 +51,11 @@ function isEarly({ id, waitMs }) {
 
 function solve(task, context) {
   if (context.attempt === 1) {
-    sickness ??= task.spoils;
+    defect ??= task.spoils;
     if (task.exits) process.exit(3);
   }
-  SICKNESSES[sickness]?.(context);
+  if (defect && task.checksHealth) context.recycleWorker();
+  DEFECTS[defect]?.(context);
   if (task.isBad) throw new Error('bad input');
   // Like an idle connection that breaks.
   if (task.drops) setTimeout(() => process.exit(4), 5);

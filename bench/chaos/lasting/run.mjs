@@ -3,7 +3,7 @@ import { EPISODE_NAMES, play } from './episodes.mjs';
 import { openSite } from './site.mjs';
 import { check, textOf, whole } from './work.mjs';
 
-const TASKS_BESIDE_THE_SICK = 10_000;
+const TASKS_WITH_BROKEN_WORKER = 10_000;
 const TASKS = 1_000;
 
 /**
@@ -21,7 +21,7 @@ export async function run({ lasting: kind, seed }, { progress } = {}) {
   try {
     await whole(site);
     for (const name of dice.shuffled(EPISODE_NAMES))
-      await play(site, name, name.startsWith('sick') ? TASKS_BESIDE_THE_SICK : TASKS, dice);
+      await play(site, name, name.startsWith('broken') ? TASKS_WITH_BROKEN_WORKER : TASKS, dice);
     await close(site);
   } catch (error) {
     violations.push(textOf(error));

@@ -28,7 +28,7 @@ export async function openSite(kind, dice) {
     /** What the callers have seen. */
     tally: { calls: 0, done: 0, failed: 0 },
     beginOutage: () => writeFileSync(join(folder, 'outage'), ''),
-    /** Ends the outage. Sick workers stay sick. */
+    /** Ends the outage. Broken workers stay broken. */
     repair() {
       for (const name of readdirSync(folder)) if (!name.startsWith('due-')) rmSync(join(folder, name));
     },

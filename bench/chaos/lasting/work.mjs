@@ -108,9 +108,8 @@ export async function eventually(look) {
 export function whole(site, size = SIZE) {
   const count = 2 * size * site.shape.concurrency;
   return eventually(async () => {
-    // A pool can tell a sick worker from a bad task only by a retry. A round without one shows whether any is left.
-    await work(site, { count, retry: RETRY, taskAt: () => ({ ms: 2 }) });
-    const { failures, workers } = await work(site, { count, taskAt: () => ({ ms: 10 }) });
+    // The pool keeps a broken worker until it asks to be replaced.
+    const { failures, workers } = await work(site, { count, taskAt: () => ({ ms: 10, checksHealth: true }) });
     if (failures.size > 0) return `calls still fail: ${textOf([...failures.values()][0])}`;
     return workers.size !== size && `${workers.size} workers answer instead of ${size}: ${site.status}`;
   });

@@ -151,15 +151,6 @@ export class JournalSink implements ResultSink {
     );
   }
 
-  discard(task: Task, count: number): void {
-    const parts = this.partsOf.get(task.id);
-    if (parts) {
-      parts.texts.splice(-count);
-      parts.open -= count;
-    }
-    this.inner.discard?.(task, count);
-  }
-
   ended(task: Task): void {
     // No worker had it: an earlier run did.
     if (task.leasedAt === 0) return this.inner.ended(task);

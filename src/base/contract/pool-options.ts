@@ -72,13 +72,9 @@ export interface Recycle {
  * Whether and how failed tasks are retried. Attempts that fail because their worker was lost are not counted here:
  * `SolveOptions.maxAttempts` limits them.
  *
- * A retry goes to another worker, and another host, if there is one. It waits for that worker while other tasks go on,
- * until the worker has been silent for 2 s plus the time of two usual tasks.
- *
- * A worker is sick if at least 5 tasks in a row fail on it and then succeed elsewhere; more if tasks fail there too. It
- * is also sick if 8 in a row have failed and their retries have waited in vain. It is replaced, with a warning for the
- * first. A sick host gets no tasks for 10 s, then for twice as long each time, up to 5 minutes, unless it is the last
- * one or the last with a label. The models are Envoy's outlier detection and Spark's exclusion of executors.
+ * A retry prefers a worker on which the task has not failed. It waits for one while other tasks go on, until those
+ * workers have been silent for 2 s plus the time of two average tasks. If the task has failed twice on a worker that is
+ * still failing, the limit is 5 minutes instead of 2 s. If there is no other worker, the retry does not wait.
  *
  * @typeParam T - task.
  */
@@ -431,8 +427,9 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * far the workers run ahead of a slow task; beyond that, the scheduler has to wait. Cannot be combined with
    * `priority`.
    *
-   * - If a task has several results, all of them are emitted before those of the next task. A task that waits for its
-   *   turn may be aborted and run again from its beginning, to make room for the task whose turn it is.
+   * - If a task has several results, all of them are emitted before those of the next task. If later tasks hold all
+   *   workers while an earlier one has to run again, it gets one of the `spareWorkers`. If none can be started, a later
+   *   task runs to its end, and its results are buffered beyond `resultCapacity` and `resultBytes`.
    * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so at once.
    * - Child tasks come after the tasks that were pulled before their parent was done.
    *

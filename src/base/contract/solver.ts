@@ -25,8 +25,7 @@ export type Solved<R> = R | Several<R> | PromiseLike<R | Several<R>>;
 export interface TaskContext<T = unknown> {
   /**
    * Aborted when the solver should give up the task: the task was cancelled, its `timeout` has passed, or the pool is
-   * terminated. In an `ordered` stream, a task may also have to make way for the task whose turn it is. `signal.reason`
-   * tells the reason.
+   * terminated. `signal.reason` tells the reason.
    */
   readonly signal: AbortSignal;
   /**

@@ -9,12 +9,12 @@ import { expireOld } from './model/rate-limiter.js';
 import { updateTotals, updateWorkerTotals } from './model/running-totals.js';
 import { assign, isRateLimited, prefetch } from './rules/assign.js';
 import { revokeOverdue } from './rules/overdue-tasks.js';
-import { preemptForHead } from './rules/preempt-for-ordered-head.js';
 import { replenish } from './rules/pull.js';
 import { advanceQueues, scheduleQueues } from './rules/queue-timers.js';
 import { endRests, nextRestEnd } from './rules/rests.js';
 import { distributeLeftoverCredit, topUpResultCredit } from './rules/result-credit.js';
-import { releaseRetries, reviewRetries } from './rules/retry-elsewhere.js';
+import { nextRetryRelease, releaseRetries } from './rules/retry-elsewhere.js';
+import { unblockOrderedHeads } from './rules/unblock-ordered-head.js';
 import { earliest, scheduleWakeUp, stealWork } from './rules/work-stealing.js';
 
 /**
@@ -39,8 +39,6 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   if (state.cancelWaiting) cancelWaiting(state, state.cancelWaiting.reason, commands);
   advanceQueues(state);
   updateTotals(state);
-  // Preempted tasks are queued again and must be counted.
-  if (preemptForHead(state, 'in hand', commands)) updateTotals(state);
   const before = commands.length;
   const heldUntil = assignBatches(state, commands);
   replenish(state, commands);
@@ -48,7 +46,7 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
   const hasRetriesWaiting = state.avoiding.size > 0;
   if (commands.length > before || hasRetriesWaiting) updateTotals(state);
   let dueAt = state.restingFeeds.size > 0 ? nextRestEnd(state) : undefined;
-  if (hasRetriesWaiting) dueAt = earliest(dueAt, reviewRetries(state, commands));
+  if (hasRetriesWaiting) dueAt = earliest(dueAt, nextRetryRelease(state));
   dueAt = earliest(dueAt, scheduleQueues(state));
   for (const gate of state.gates) dueAt = earliest(dueAt, gate.finish(state));
   clearChanges(state);
@@ -61,17 +59,14 @@ export function plan(state: PlanState, events: readonly PlanEvent[]): Command[] 
 function assignBatches(state: PlanState, commands: Command[]): number | undefined {
   const feedsWithRoom = topUpResultCredit(state, commands);
   let heldUntil = assign(state, commands);
-  if (distributeLeftoverCredit(state, feedsWithRoom, commands)) heldUntil = assignAgain(state, commands);
-  if (preemptForHead(state, 'queued', commands)) heldUntil = assignAgain(state, commands);
+  if (distributeLeftoverCredit(state, feedsWithRoom, commands)) {
+    updateTotals(state);
+    heldUntil = assign(state, commands);
+  }
   prefetch(state, commands);
+  unblockOrderedHeads(state, commands);
   heldUntil = earliest(heldUntil, stealWork(state, commands));
   return earliest(heldUntil, revokeOverdue(state, commands));
-}
-
-/** Assigns tasks again after a change that may allow more of them to be handed out. */
-function assignAgain(state: PlanState, commands: Command[]): number | undefined {
-  updateTotals(state);
-  return assign(state, commands);
 }
 
 const URGENCY: Record<Command['type'], number> = {
@@ -83,11 +78,9 @@ const URGENCY: Record<Command['type'], number> = {
   enqueued: 0,
   deliver: 1,
   parts: 1,
-  discard: 1,
   ended: 1,
   fail: 1,
   fatal: 1,
-  sick: 1,
   cancel: 1,
   retry: 1,
   postponed: 1,

@@ -6,6 +6,7 @@ import { plan } from './plan.js';
 import { record } from './record.js';
 import { hasAmpleRoom } from './rules/batch-size.js';
 import { hasReadyFeed } from './rules/ready-tasks.js';
+import { hasBlockedRetry } from './rules/retry-elsewhere.js';
 
 /** Owns the state of the plan. Others can read it, and change it only by events. */
 export class Planner {
@@ -27,6 +28,11 @@ export class Planner {
   /** Whether a task could be handed out if a worker were free. */
   get hasReadyTask(): boolean {
     return hasReadyFeed(this.own);
+  }
+
+  /** Whether a retry waits for workers that are all held. */
+  get hasBlockedRetry(): boolean {
+    return hasBlockedRetry(this.own);
   }
 
   /** Handles the events that have happened until `now`, and returns what to do. */

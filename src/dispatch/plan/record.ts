@@ -17,8 +17,11 @@ export function record(state: PlanState, note: PlanNote): void {
       if (state.rateLimiter) confirmSent(state.rateLimiter, note.at);
       state.sendTime.at = note.at;
       return;
-    case 'workers-expected':
-      state.expectsWorkersUntil = note.until;
+    case 'workers-starting':
+      state.startingSince = note.isStarting ? note.at : undefined;
+      return;
+    case 'can-add-worker':
+      state.canAddWorker = true;
       return;
     case 'gate-added':
       state.gates = [...state.gates, note.gate];

@@ -80,10 +80,6 @@ export class OutcomeRelay implements FeedPorts {
     return this.sink.parts(worker, task, values);
   }
 
-  discard(task: Task, count: number): void {
-    this.sink.discard?.(task, count);
-  }
-
   ended(task: Task): void {
     this.sink.ended(task);
   }

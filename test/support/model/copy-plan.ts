@@ -132,12 +132,10 @@ function copyRests(rests: Rests, copyTask: (task: Task) => Task): Rests {
 function copyOrder(
   state: PlanState,
   { id, pulled, enqueued }: Feed,
-  { head, inFlight, released }: ResultOrder,
+  { head, inFlight, released, extraCapacity, extraCapacityUntil }: ResultOrder,
   copyTask: (task: Task) => Task,
 ): ResultOrder {
-  const copy = newResultOrder();
-  copy.head = head;
-  copy.released = released;
+  const copy = { ...newResultOrder(), head, released, extraCapacity, extraCapacityUntil };
   const open = new Set(tasksOf(state).flatMap(({ feed, seq }) => (feed === id ? [seq] : [])));
   for (let seq = head; seq < pulled + enqueued; seq++) if (!open.has(seq)) copy.settledAhead.add(seq);
   for (const [seq, task] of inFlight) copy.inFlight.set(seq, copyTask(task));

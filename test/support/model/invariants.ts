@@ -179,13 +179,18 @@ function checkBounds(feed: Feed): void {
   );
   must(enqueued > 0 || credits + unsettled <= maxUnsettled, 'credits ≤ maxUnsettled − unsettled', facts);
   const places = inFlight + feed.outstandingResultCredit + unconsumed + keptPlaces(feed);
-  must(places <= resultCapacity, 'results have room before they exist, and keep it', () => ({
-    feed: feed.id,
-    inFlight,
-    waitingRetry: waitingRetry.size,
-    unconsumed,
-    resultCapacity,
-  }));
+  // A world has no spare workers, so a task may have had to exceed the capacity.
+  must(
+    places <= resultCapacity || !!feed.order?.extraCapacityUntil,
+    'results have room before they exist, and keep it',
+    () => ({
+      feed: feed.id,
+      inFlight,
+      waitingRetry: waitingRetry.size,
+      unconsumed,
+      resultCapacity,
+    }),
+  );
 }
 
 /** Places reserved for the results of tasks that will run again. Multi-result tasks reserve none: they may have filled theirs. */
@@ -193,7 +198,12 @@ const keptPlaces = ({ isMultiResult, waitingRetry, queue }: Feed): number =>
   isMultiResult ? 0 : waitingRetry.size + queue.returned;
 
 const freePlaces = (feed: Feed): number =>
-  feed.resultCapacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - keptPlaces(feed);
+  feed.resultCapacity +
+  (feed.order?.extraCapacity ?? 0) -
+  feed.inFlight -
+  feed.outstandingResultCredit -
+  feed.unconsumed -
+  keptPlaces(feed);
 
 /** Checks that tasks may send exactly as many results as the ledger has promised room for, and that no task waits for credit while there is room. */
 function checkCredit(state: PlanState, feed: Feed): void {

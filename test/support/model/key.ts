@@ -117,6 +117,7 @@ function keyOfPlan(state: PlanState, books: Books, rank: (number | undefined)[],
     for (const task of lane) key += keyOfTask(task);
     key += '+';
     for (const task of waiting) key += keyOfTask(task);
+    if (feed.order?.extraCapacity) key += `e${feed.order.extraCapacity},${feed.order.extraCapacityUntil}`;
     if (feed.isMultiResult)
       key += `g${when(feed.servedNewTaskLast, 'y')}${[...feed.emittingTasks].map(({ id }) => rank[id]).join()}`;
     for (const task of feed.waitingRetry) key += `${feed.inDoubt?.has(task) ? '?' : 'w'}${keyOfTask(task)}`;

@@ -479,14 +479,6 @@ export class World implements CrewModelEvents {
       case 'cancel':
         for (const { seq } of command.tasks) this.early(command.feed, seq, 0, true);
         return;
-      case 'discard': {
-        // The feed was cancelled just before and has no results left.
-        if (this.feed(command.feed).cut) return;
-        const { seq } = command.task;
-        const count = this.feed(command.feed).early.get(seq)?.count ?? 0;
-        must(count >= command.count, 'no result is thrown away that was seen', () => [seq, count, command.count]);
-        return this.early(command.feed, seq, -command.count, false);
-      }
       case 'retry':
         must(
           command.afterMs === (this.feed(command.task.feed).script.retry === 'at once' ? 0 : 1),

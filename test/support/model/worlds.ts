@@ -243,17 +243,17 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     world([feed([task('a', { deaf: true })], { mayCancel: true }), feed([b])], { mission: false, batch: 2 }),
     4400,
   ],
-  ['a worker is replaced while it works', world([feed([parent, b])], { recycles: 1, batch: 2 }), 2400],
+  ['a worker is replaced while it works', world([feed([parent, b])], { recycles: 1, batch: 2 }), 1900],
   [
     'the only worker is replaced, twice, and lost',
     world([feed([task('a'), b])], { workers: 1, recycles: 2, losses: 1, batch: 2 }),
-    19_000,
+    1900,
   ],
-  ['a worker is lost while it is replaced', world([feed([task('a'), b])], { recycles: 1, losses: 1 }), 17_000],
+  ['a worker is lost while it is replaced', world([feed([task('a'), b])], { recycles: 1, losses: 1 }), 9200],
   [
     'a worker retires with a task that does not give up',
     world([feed([deaf, b], limited)], { recycles: 1, workers: 1, batch: 2 }),
-    1000,
+    320,
   ],
   ['workers come as tasks do, and leave', world([feed([parent, b])], { workers: 2, atFirst: 1, leaves: 2 }), 840],
   ['nobody is there at first', world([feed([parent, b])], { atFirst: 0, leaves: 1, losses: 1 }), 8100],
@@ -337,7 +337,7 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
   [
     'tasks are taken back from a worker that retires',
     world([feed([task('a'), b, c])], { batch: 3, recycles: 1 }),
-    10_000,
+    7800,
   ],
   [
     'tasks are taken back from a worker with two at a time',
@@ -373,7 +373,7 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
   [
     'a worker that retires is asked to give tasks back',
     world([feed([task('a'), b, c])], { batch: 3, running: 'unknown', recycles: 1 }),
-    15_000,
+    12_000,
   ],
   [
     'a worker is given more while it is asked to give tasks back',
@@ -448,7 +448,7 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     1500,
   ],
   [
-    'tasks give several results in order, and one that has moved its buffer must make way',
+    'tasks give several results in order, and one that has moved its buffer holds the only worker',
     world(
       [feed([task('a', { results: 1, ...failsOnce }), { ...moved, results: 3 }], { ...inOrder, resultCapacity: 2 })],
       { workers: 1 },

@@ -31,12 +31,12 @@ test(
 test(
   'in order: all results of a task, then those of the next, each once; and nobody waits for good',
   () => {
-    let calledBack = 0;
+    let blocked = 0;
     fc.assert(
-      fc.property(script, fc.constantFrom(0, 0, 2, 3), (given, keys) => {
-        const run = new Run(given, { keys });
+      fc.property(script, fc.constantFrom(0, 0, 2, 3), fc.boolean(), (given, keys, hasSpares) => {
+        const run = new Run(given, { keys, hasSpares });
         run.play(given.moves);
-        calledBack += run.calledBack;
+        blocked += run.blocked;
         const seqs = run.out.map(({ seq }) => seq);
         expect(seqs).toEqual(seqs.toSorted((a, b) => a - b));
         for (const [seq, parts] of given.tasks.entries()) {
@@ -49,8 +49,8 @@ test(
       }),
       runs(300),
     );
-    // Without any revoked task the runs would prove little.
-    expect(calledBack).toBeGreaterThan(0);
+    // Without any blocked head the runs would prove little.
+    expect(blocked).toBeGreaterThan(0);
   },
   runsMs(60_000),
 );

@@ -5,6 +5,7 @@ import { isHead } from '../../../src/dispatch/plan/model/advance-ordered-head.js
 import type { Command } from '../../../src/dispatch/plan/model/events-and-commands.js';
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import { resultRoom, resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-room.js';
+import { hasReadyFeed } from '../../../src/dispatch/plan/rules/ready-tasks.js';
 import { orderedSink } from '../../../src/results/ordered-sink.js';
 import type { ResultSink } from '../../../src/results/result-sink.js';
 import { recordingSink } from '../results/sink-recorder.js';
@@ -43,10 +44,14 @@ export class Run {
   readonly out: { readonly seq: number; readonly value: string }[] = [];
   taken = 0;
   readonly cancelled = new Set<number>();
-  /** Number of tasks that were taken back. */
-  calledBack = 0;
+  /** How often the head found all workers held, and got a spare one or none. */
+  blocked = 0;
+  private readonly hasSpares: boolean;
 
-  constructor({ resultCapacity, concurrency, batch, tasks }: Script, order?: { readonly keys: number }) {
+  constructor(
+    { resultCapacity, concurrency, batch, tasks }: Script,
+    order?: { readonly keys: number; readonly hasSpares: boolean },
+  ) {
     const push = (task: Task, values: readonly unknown[]): number => {
       for (const value of values) this.out.push({ seq: task.seq, value: String(value) });
       return 0;
@@ -65,6 +70,8 @@ export class Run {
     this.concurrency = concurrency;
     this.capacity = resultCapacity;
     this.planning = new Planning({ concurrency, batch });
+    this.hasSpares = order?.hasSpares ?? false;
+    this.planning.state.canAddWorker = this.hasSpares;
     const ordered = order !== undefined;
     const queueKind = order?.keys ? { ranked: false, keyRules: ONE_PER_KEY, ordered } : undefined;
     const rerun = ordered ? 'skip' : 'repeat';
@@ -166,7 +173,8 @@ export class Run {
     expect(feed.inFlight + feed.outstandingResultCredit).toBe(left);
     expect([...feed.emittingTasks].filter((task) => !inFlight.has(task))).toEqual([]);
     expect(feed.unconsumed).toBe(this.unconsumed);
-    expect(this.unconsumed + left).toBeLessThanOrEqual(this.capacity);
+    if (!this.hasSpares && feed.order?.extraCapacityUntil) this.blocked++;
+    else expect(this.unconsumed + left).toBeLessThanOrEqual(this.capacity);
     for (const task of feed.emittingTasks) {
       const room = feed.order && !isHead(feed, task) ? resultRoomBehindHead(feed) : resultRoom(feed);
       const waits = task.several?.allowed === task.several?.received;
@@ -230,10 +238,6 @@ export class Run {
     } else if (command.type === 'deliver') {
       this.heard += command.values.length;
       sink.deliver(command.worker, command.tasks, command.values, command.times);
-    } else if (command.type === 'discard') {
-      this.heard -= command.count;
-      this.calledBack++;
-      sink.discard?.(command.task, command.count);
     } else if (command.type === 'ended') sink.ended(command.task);
     else if (command.type === 'fail') sink.fail(command.task, command.last);
     else if (command.type === 'cancel') sink.cancel(command.tasks, command.reason);
@@ -261,6 +265,11 @@ export class Run {
       if (this.out.length === this.taken && state.avoiding.size > 0) {
         state.now = state.wakeAt as number;
         this.hear(this.planning.apply({ type: 'woken' }));
+        continue;
+      }
+      if (this.out.length === this.taken && this.hasSpares && hasReadyFeed(state)) {
+        this.blocked++;
+        this.boot();
         continue;
       }
       if (this.out.length === this.taken) throw new Error('everybody waits');

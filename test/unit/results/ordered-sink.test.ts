@@ -84,12 +84,10 @@ describe('results in order', () => {
     expect(heard.taken).toBe(3);
   });
 
-  test('are thrown away where their task was called back, the last ones first', () => {
+  test('are kept across the attempts of their task', () => {
     const { inner, sink } = setUp();
     const [first, second] = tasks(0, 1) as [Task, Task];
     sink.parts(1, second, ['old']);
-    sink.parts(1, second, ['b1', 'b2']);
-    sink.discard?.(second, 2);
     sink.parts(2, second, ['new']);
     // An attempt may return a single result although earlier attempts returned several.
     expect(give(sink, [1])).toBe(0);

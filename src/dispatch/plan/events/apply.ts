@@ -52,6 +52,9 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
       if (feed) feed.hasHeldPool = true;
       return;
     }
+    case 'no-spare-worker':
+      state.canAddWorker = false;
+      return;
     case 'given-up':
       return cancelNotStarted(state, event.reason, commands);
     case 'no-workers':

@@ -8,7 +8,6 @@ import { settleKeys } from '../model/keys-of-abandoned-tasks.js';
 import type { OwnTask } from '../model/own-task.js';
 import { type Feed, forgetMoving, type PlanState } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
-import { countFailure } from '../model/worker-ledger.js';
 import { settleCharge } from '../rules/fairness.js';
 import { settleCancelled } from './on-cancel.js';
 
@@ -22,7 +21,7 @@ export function recordFailure(
   settleCharge(state, feed, 1, failure.ranMs);
   releaseResultCredit(feed, task);
   const worker = state.workers.get(failure.workerId);
-  if (worker) countFailure(worker, task, state.now);
+  if (worker) worker.isSound = false;
   task.attempts++;
   const last = { attempt: task.attempts, ...failure, ...(host !== undefined && { host }) };
   task.history = [...(task.history ?? []), last];

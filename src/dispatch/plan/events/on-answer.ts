@@ -120,7 +120,6 @@ function deliver(
 function recordDone(state: PlanState, feed: Feed, done: readonly Task[], ranMs: number, by: WorkerId): void {
   const worker = state.workers.get(by) as WorkerLedger;
   worker.isSound = true;
-  worker.failures = 0;
   settleCharge(state, feed, done.length, ranMs);
   feed.done += done.length;
   advanceHead(feed, done);

@@ -11,6 +11,7 @@ export function advanceHead(feed: Feed, tasks: readonly Task[]): void {
     else order.settledAhead.add(seq);
   }
   const { restored, head } = order;
+  if (head >= order.extraCapacityUntil) order.extraCapacity = 0;
   while (restored && (restored.peek()?.seq ?? head) < head) feed.unconsumed += restored.take().count;
 }
 

@@ -104,6 +104,8 @@ export type PlanEvent =
   | { readonly type: 'withheld'; readonly feed: FeedId; readonly count: number }
   /** Tasks of the feed wait for their consumer, and others find no worker. */
   | { readonly type: 'holds-pool'; readonly feed: FeedId }
+  /** Tasks wait for held workers, and no spare worker can be started. */
+  | { readonly type: 'no-spare-worker' }
   | { readonly type: 'retries-due'; readonly tasks: readonly Task[] }
   /** With a `reason`, the task is cancelled. Without one, it has failed. */
   | { readonly type: 'doubt-ended'; readonly task: Task; readonly reason: Error | undefined }
@@ -197,8 +199,10 @@ export type PlanNote =
       readonly copyingMs: number;
       readonly at: number;
     }
-  /** More workers are on their way, until this time at the latest. */
-  | { readonly type: 'workers-expected'; readonly until: number }
+  /** Whether any worker is starting. */
+  | { readonly type: 'workers-starting'; readonly isStarting: boolean; readonly at: number }
+  /** Ends `no-spare-worker`. */
+  | { readonly type: 'can-add-worker' }
   /** Like `consumed`, for a feed in which no task waits for room: see `hasAmpleRoom`. */
   | { readonly type: 'consumed-at-once'; readonly feed: FeedId; readonly count: number };
 
@@ -242,15 +246,11 @@ export type Command =
       readonly task: Task;
       readonly values: readonly unknown[];
     }
-  /** Discard the last `count` results of a preempted task in an ordered feed. None of them has reached the consumer. */
-  | { readonly type: 'discard'; readonly feed: FeedId; readonly task: Task; readonly count: number }
   /** A task is done. Its results were delivered before. */
   | { readonly type: 'ended'; readonly feed: FeedId; readonly task: Task }
   | { readonly type: 'fail'; readonly feed: FeedId; readonly task: Task; readonly last: FailedAttempt }
   /** End the stream with an error, after the outcomes that came before. */
   | { readonly type: 'fatal'; readonly feed: FeedId; readonly error: unknown }
-  /** Many tasks in a row have failed on the worker, and no other is free to try them. */
-  | { readonly type: 'sick'; readonly worker: WorkerId; readonly error: unknown }
   | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
   /** Only for observers: the solver has asked to run the task later. The plan keeps that time itself. */

@@ -50,7 +50,7 @@ export interface PlanState extends Lane {
   readonly batch: 'auto' | number;
   /** Milliseconds that a worker has to give up a task that was cancelled. */
   readonly stopTimeout: number;
-  /** Milliseconds that a worker has to give up a task that timed out or was preempted. */
+  /** Milliseconds that a worker has to give up a task that timed out. */
   readonly grace: number;
   /** Lease blocks show which tasks are running. False if memory cannot be shared. */
   readonly canSeeRunning: boolean;
@@ -90,12 +90,14 @@ export interface PlanState extends Lane {
   readonly overloadedWorkers: SortedIds;
   /** Workers from which tasks are being taken back. */
   readonly revokingWorkers: Set<WorkerId>;
-  /** Retries that wait for a better worker than `worker`, in one line for each worker and label. They are in `waitingRetry`. */
+  /** Retries that wait for a better worker than `worker`. They are also in `waitingRetry`. */
   readonly avoiding: Map<string, { readonly worker: WorkerId; readonly tasks: Set<Task> }>;
   /** The task that is being taken from its queue only to wait there. */
   passedOver: Task | undefined;
-  /** Until this time, workers may be starting. */
-  expectsWorkersUntil: number;
+  /** When the set of starting workers last changed; undefined if it is empty. */
+  startingSince: number | undefined;
+  /** False while tasks wait for held workers and no spare worker can be started. */
+  canAddWorker: boolean;
   readonly totals: RunningTotals;
   /** Ordered feeds with in-flight tasks that have sent partial results. */
   readonly emittingOrderedFeeds: Set<FeedId>;
@@ -169,7 +171,8 @@ export function newPlanState(config: PlanConfig): PlanState {
     revokingWorkers: new Set(),
     avoiding: new Map(),
     passedOver: undefined,
-    expectsWorkersUntil: 0,
+    startingSince: undefined,
+    canAddWorker: false,
     totals: { queued: 0, ready: 0, inFlight: 0, unsettled: 0, unanswered: 0, abandoned: 0, busy: 0, free: 0 },
     emittingOrderedFeeds: new Set(),
     restingFeeds: new Set(),

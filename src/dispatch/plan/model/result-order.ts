@@ -15,6 +15,10 @@ export interface ResultOrder {
   readonly inFlight: Map<number, Task>;
   /** At least so many of the results that wait are in front of the consumer, and not behind the head. */
   released: number;
+  /** Credit that was given beyond `resultCapacity` to free a worker for the head. */
+  extraCapacity: number;
+  /** The highest `seq` that got such credit. The extra capacity ends when the head reaches it. */
+  extraCapacityUntil: number;
   /** Results of an earlier run that wait for their turn. Only then do they take room, or the head might find none. */
   restored?: ArrayQueue<{ readonly seq: number; readonly count: number }>;
 }
@@ -22,6 +26,8 @@ export interface ResultOrder {
 export const newResultOrder = (): ResultOrder => ({
   head: 0,
   released: 0,
+  extraCapacity: 0,
+  extraCapacityUntil: 0,
   settledAhead: new RangeSet(),
   inFlight: new Map(),
 });

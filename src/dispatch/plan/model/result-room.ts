@@ -14,7 +14,8 @@ export const MAX_CREDIT = 256;
 export function resultRoom(feed: Feed): number {
   if (feed.unconsumed > 0 && isStoppedByBytes(feed)) return 0;
   const reserved = feed.withheld + (feed.isMultiResult ? 0 : feed.waitingRetry.size + feed.queue.returned);
-  return Math.max(0, feed.resultCapacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - reserved);
+  const capacity = feed.resultCapacity + (feed.order?.extraCapacity ?? 0);
+  return Math.max(0, capacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - reserved);
 }
 
 /**
@@ -25,7 +26,7 @@ export function resultRoomBehindHead(feed: Feed): number {
   const room = resultRoom(feed);
   const order = activeOrder(feed);
   if (!order) return room;
-  if (isFullByBytes(feed)) return 0;
+  if (order.extraCapacity > 0 || isFullByBytes(feed)) return 0;
   const several = order.inFlight.get(order.head)?.several;
   const left = several ? several.allowed - several.received : 0;
   const share = Math.min(MAX_CREDIT, Math.ceil(feed.resultCapacity / 4));

@@ -1,7 +1,7 @@
 import { type Feed, type PlanState, unsettled, type WorkerLedger } from './plan-state.js';
 import { remainingByRate } from './rate-limiter.js';
 import type { View } from './view.js';
-import { SICK_STREAK } from './worker-ledger.js';
+import { failuresOn } from './worker-ledger.js';
 
 /** Updates the totals for the feeds and workers that have changed. */
 export function updateTotals(state: PlanState): void {
@@ -80,16 +80,21 @@ export const isQuiet = ({ totals }: View<Pick<PlanState, 'totals'>>): boolean =>
 
 /**
  * Returns how many workers the current tasks could use. Queued tasks do not count while a pause or the rate limit holds
- * them back. If the only worker keeps failing, only a second one can tell whether it is sick.
+ * them back.
  */
 export function wantedWorkers(state: PlanState): number {
-  const wanted = workersForTasks(state);
-  if (wanted === 1 && state.workers.size === 1)
-    for (const { failures } of state.workers.values()) if (failures >= SICK_STREAK) return 2;
-  return wanted;
+  const { totals, paused, rateLimiter, concurrency, avoiding } = state;
+  let waiting = totals.ready;
+  // The worker that these retries avoid is of no use to them, so its slots count as taken.
+  if (avoiding.size > 0) for (const { tasks } of avoiding.values()) waiting += tasks.size + concurrency;
+  const ready = paused ? 0 : Math.min(waiting, remainingByRate(rateLimiter));
+  const wanted = Math.ceil((ready + totals.inFlight + totals.abandoned) / concurrency);
+  return wanted === 1 && isRetryingOnOnlyWorker(state) ? 2 : wanted;
 }
 
-function workersForTasks({ totals, paused, rateLimiter, concurrency }: PlanState): number {
-  const ready = paused ? 0 : Math.min(totals.ready, remainingByRate(rateLimiter));
-  return Math.ceil((ready + totals.inFlight + totals.abandoned) / concurrency);
+/** Whether the only worker runs a task that has failed on it before. The next retry should find another worker. */
+function isRetryingOnOnlyWorker({ workers }: PlanState): boolean {
+  if (workers.size !== 1) return false;
+  const worker = workers.values().next().value as WorkerLedger;
+  return !worker.isSound && worker.openLeases.some((task) => typeof task === 'object' && failuresOn(worker, task) > 0);
 }

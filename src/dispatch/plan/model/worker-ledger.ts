@@ -29,10 +29,6 @@ export interface WorkerLedger {
   busySince: number;
   /** Its last attempt has succeeded. */
   isSound: boolean;
-  /** Number of failed attempts in a row. */
-  failures: number;
-  /** Time of the first of them, or of the last one of a task that had failed here before. */
-  failingSince: number;
   /** Estimated time at which the worker has finished its tasks, in ms of the pool's clock. */
   busyUntil: number;
   /** What the last task given to the worker added to `busyUntil`, in ms. */
@@ -69,21 +65,26 @@ export interface Abandonment {
 }
 
 /**
- * Replaces a task in `openLeases` whose attempt was given up (cancelled, timed out or preempted). The answer is still
+ * Replaces a task in `openLeases` whose attempt was given up (cancelled or timed out). The answer is still
  * awaited but will be ignored.
  */
 export const ABANDONED = 'abandoned';
 export type Abandoned = typeof ABANDONED;
 
-/** A worker with so many failures in a row gets no retry for lack of a better one, but is reported as sick. */
-export const SICK_STREAK = 8;
-
-/** Counts a failure against a worker, before it is recorded in the task. */
-export function countFailure(worker: WorkerLedger, task: Task, now: number): void {
-  worker.isSound = false;
-  if (worker.failures++ === 0 || task.history?.some(({ workerId }) => workerId === worker.id))
-    worker.failingSince = now;
+/** Whether every task that the worker runs waits for credit to send its next result. */
+export function isHeld({ openLeases, unanswered }: WorkerLedger, concurrency: number): boolean {
+  let running = Math.min(unanswered, concurrency);
+  for (const task of openLeases) {
+    if (task === undefined) continue;
+    if (task === ABANDONED || !task.several || task.several.received < task.several.allowed) return false;
+    if (--running === 0) return true;
+  }
+  return false;
 }
+
+/** Returns how many attempts of a task have failed on a worker. */
+export const failuresOn = ({ id }: WorkerLedger, { history = [] }: Task): number =>
+  history.filter(({ workerId }) => workerId === id).length;
 
 /** Creates the ledger of a worker that has just become ready. */
 export function newWorkerLedger(
@@ -106,8 +107,6 @@ export function newWorkerLedger(
     lastAnswerAt: 0,
     busySince: 0,
     isSound: false,
-    failures: 0,
-    failingSince: 0,
     busyUntil: 0,
     lastTaskMs: 0,
     pendingRevocations: 0,

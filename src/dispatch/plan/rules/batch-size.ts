@@ -1,6 +1,7 @@
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { resultRoom } from '../model/result-room.js';
 import { isShort, maxBatch, minTasksPerMessage, worthSendingAheadMs } from '../model/task-cost.js';
+import { isHeld } from '../model/worker-ledger.js';
 import { readyCount } from './ready-tasks.js';
 
 /**
@@ -88,6 +89,8 @@ function canPrefetch(state: PlanState, feed: Feed): boolean {
 function canQueueBehind(state: PlanState, feed: Feed, worker: WorkerLedger): boolean {
   if (worker.abandoned.size > 0) return false;
   if (worker.unanswered === 0) return true;
+  // The tasks in the worker may be waiting for the one that would be sent.
+  if (feed.order && isHeld(worker, state.concurrency)) return false;
   const leftMs = worker.busyUntil - state.now;
   const isDueSoon = leftMs <= 2 * state.targetMs + worthSendingAheadMs(state, feed);
   return isDueSoon && leftMs >= -LATE_MS - state.transitMs && !holdsLongTask(state, feed, worker);

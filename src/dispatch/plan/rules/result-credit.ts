@@ -67,7 +67,7 @@ const NO_FEEDS: readonly Feed[] = [];
 
 /**
  * Gives the room that new tasks did not take to tasks that run low, because no task may wait for credit while there is
- * room. A new task may not have started after all, or results may have been discarded.
+ * room. A new task may not have started after all.
  *
  * Returns whether any credit was given. If so, a feed whose new task held up other feeds may have no room for it now,
  * and the others can go ahead.
@@ -118,6 +118,16 @@ function topUpOthers(feed: Feed, newTasks: number, commands: Command[]): void {
     feed.emittingTasks.delete(task);
     feed.emittingTasks.add(task);
   }
+}
+
+/** Gives credit beyond `resultCapacity` to a task behind the head of an ordered feed. */
+export function grantExtraCredit(feed: Feed, { seq, several }: OwnTask, commands: Command[]): void {
+  const { order } = feed;
+  if (!order || !several) return;
+  const count = maxCredit(feed);
+  order.extraCapacity += count;
+  order.extraCapacityUntil = Math.max(order.extraCapacityUntil, seq);
+  sendCredit(feed, several, count, commands);
 }
 
 function sendCredit(feed: Feed, several: OwnProgress, count: number, commands: Command[]): void {

@@ -1,7 +1,6 @@
 import { type DeadLetter, openPool, type Pool, type PoolOptions, type SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
-import { RetryAfterError } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settled } from '../../support/fake-time.js';
@@ -52,7 +51,7 @@ async function solveAll(pool: Pool<number, unknown>, count: number, options: Sol
   return { results, letters, failed: letters.map(({ task }) => task) };
 }
 
-const firstIsSick =
+const firstIsBroken =
   (ms: number): Solver =>
   (task, { workerId }) =>
     workerId === 1 ? fail() : sleep(ms).then(() => task);
@@ -63,20 +62,20 @@ const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>][] = [
   ['concurrency', { concurrency: 3 }, {}],
 ];
 
-describe('a sick worker', () => {
+describe('a broken worker', () => {
   it.each<(typeof SHAPES)[number]>([
     ...SHAPES,
     ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
     ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, perMs: 30 } } }],
-  ])('fails no task, and is replaced: %s', async (_, ofPool, ofStream) => {
-    const pool = open(firstIsSick(10), { size: 4, ...ofPool });
+  ])('fails no task: %s', async (_, ofPool, ofStream) => {
+    const pool = open(firstIsBroken(10), { size: 4, ...ofPool });
     expect((await solveAll(pool, 60, { retry, ...ofStream })).failed).toEqual([]);
-    expect(started).toBe(5);
-    expect(warnings).toEqual([expect.stringMatching(/worker 1 is replaced.*Error: no/)]);
+    expect(started).toBe(4);
+    expect(warnings).toEqual([]);
   });
 
-  it('fails no task while the others have long ones', async () => {
-    expect((await solveAll(open(firstIsSick(8_000), { size: 4 }), 12, { retry })).failed).toEqual([]);
+  it.each([8_000, 40_000])('fails no task while those of the others take %d ms', async (ms) => {
+    expect((await solveAll(open(firstIsBroken(ms), { size: 4 }), 12, { retry })).failed).toEqual([]);
   });
 
   it('fails no head of an ordered stream while the others wait for it', async () => {
@@ -86,58 +85,68 @@ describe('a sick worker', () => {
     expect(Date.now()).toBeLessThan(1_000);
   });
 
-  it('fails no task while the others are starting', async () => {
-    const pool = open(firstIsSick(10), { size: 2 }, () => started > 1 && sleep(500));
+  it.each([500, 8_000])('fails no task while the others take %d ms to start', async (ms) => {
+    const pool = open(firstIsBroken(10), { size: 2 }, () => started > 1 && sleep(ms));
     expect((await solveAll(pool, 5, { retry })).failed).toEqual([]);
   });
 
-  it.each([0, 20_000])('stops failing tasks in an elastic crew of one, with %d ms between calls', async (ms) => {
-    const pool = open(firstIsSick(0), { size: { min: 1, max: 4 } }, () => sleep(50));
+  it('fails no task while the other is being recycled', async () => {
+    const solve: Solver = (task, context) => {
+      if (context.workerId > 1) context.recycleWorker();
+      return firstIsBroken(10)(task, context);
+    };
+    expect(
+      (
+        await solveAll(
+          open(solve, { size: 2 }, () => sleep(50)),
+          10,
+          { retry },
+        )
+      ).failed,
+    ).toEqual([]);
+  });
+
+  it('gets every attempt if no other worker can start', async () => {
+    const pool = open(firstIsBroken(0), { size: 4 }, () => started > 1 && fail());
+    expect((await solveAll(pool, 5, { retry })).failed).toHaveLength(5);
+    expect(Date.now()).toBeLessThan(1_000);
+  });
+
+  it('gets the last attempt after five minutes if the other stays silent', async () => {
+    const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2 });
+    const long = pool.run(0);
+    const failedAt = pool.run(1, { retry }).catch(({ cause }) => cause);
+    await pass(401_000);
+    await long;
+    expect(await failedAt).toBeCloseTo(300_000, -3);
+  });
+
+  it.each([0, 20_000])('fails no task in an elastic crew of one, with %d ms between calls', async (ms) => {
+    const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => sleep(50));
     const failed: number[] = [];
     for (const task of range(20)) {
       await settled(pool.run(task, { retry }).catch(() => failed.push(task)));
       await pass(ms);
     }
-    expect(failed).toEqual([0, 1, 2]);
+    expect(failed).toEqual([]);
   });
 });
 
 describe('a healthy worker', () => {
-  it('stays if tasks fail everywhere, each attempt on another worker', async () => {
+  it('finishes an ordered stream of generators if no spare worker can start', async () => {
+    const solve: Solver = (task) => (task === 0 && Date.now() < 100 ? fail() : range(600).values());
+    const pool = open(solve, { size: 1 }, () => started > 1 && fail());
+    const results$ = pool.solve(range(3), { retry: { ...retry, delay: 100 }, ordered: true, resultCapacity: 8 });
+    expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(3).flatMap(() => range(600))]);
+  });
+
+  it('gets one attempt of each task that fails everywhere', async () => {
     const pool = open((task) => sleep(1 + (task % 5)).then(() => task < 40 && fail()), { size: 3 });
     const { letters } = await solveAll(pool, 60, { retry });
     expect(letters.map(({ history }) => new Set(history.map(({ workerId }) => workerId)).size)).toEqual(
       new Array(40).fill(3),
     );
     expect(started).toBe(3);
-  });
-
-  it('stays if 3 of 10 attempts fail by chance', async () => {
-    let seed = 1;
-    const random = (): number => {
-      seed = (seed * 48_271) % 2_147_483_647;
-      return seed / 2_147_483_647;
-    };
-    await solveAll(
-      open(() => random() < 0.3 && fail(), { size: 4, batch: 1 }),
-      1_500,
-      { retry },
-    );
-    expect([started, warnings]).toEqual([4, []]);
-  });
-
-  it('stays if it asks to run tasks later', async () => {
-    const solve: Solver = (_, { workerId }) =>
-      workerId === 4 && Date.now() < 200 ? fail(new RetryAfterError(7)) : sleep(5);
-    const pool = open(solve, { size: 4, batch: 1 });
-    expect((await solveAll(pool, 90, { retry, key: (task) => task })).failed).toEqual([]);
-    expect(started).toBe(4);
-  });
-
-  it('stays after an outage of all', async () => {
-    const pool = open(() => Date.now() < 50 && fail(), { size: 4, batch: 20 });
-    expect((await solveAll(pool, 160, { retry: { ...retry, delay: 100 } })).failed).toEqual([]);
-    expect(started).toBe(4);
   });
 
   it('goes on with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
@@ -237,15 +246,16 @@ describe('a spoiled worker', () => {
     expect((await solveAll(pool, 13)).failed).toEqual(failed);
   });
 
-  it('is replaced while the worker before it still has a long task', async () => {
+  it('is replaced once its other task has finished', async () => {
     const pool = open((task) => (task === 0 ? sleep(60_000) : task === 3 ? Date.now() : trap()), {
       size: 1,
       concurrency: 2,
     });
     const long = pool.run(0);
-    for (const task of [1, 2]) await settled(pool.run(task));
-    expect(await settled(pool.run(3))).toEqual([expect.closeTo(0, -3)]);
-    await pass(60_000);
+    await settled(pool.run(1));
+    const next = pool.run(3);
+    await pass(61_000);
     await long;
+    expect([await next, started]).toEqual([expect.closeTo(60_000, -3), 2]);
   });
 });

@@ -1,0 +1,58 @@
+import { openPool, type PoolOptions, type SolveOptions } from 'rearguard';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { all, typedFixture } from '../support/mission.js';
+
+interface Behavior {
+  /** Time until the broken worker rejects. Without it, the worker throws. */
+  readonly failMs?: number;
+  readonly taskMs?: number;
+  readonly startMs?: number;
+  /** Number of results that each task streams. */
+  readonly results?: number;
+}
+
+const retry = { attempts: 3 };
+const tasks = [...Array(200).keys()];
+
+function open(behavior: Behavior, options: PoolOptions) {
+  const setupData = { ...behavior, cells: new Int32Array(new SharedArrayBuffer(8)) };
+  const pool = openPool(typedFixture<number, number>('first-is-broken.worker.mjs'), { size: 4, setupData, ...options });
+  onTestFinished(() => pool.terminate());
+  return pool;
+}
+
+describe('with one broken worker of four and three attempts, no task fails', () => {
+  it.each<[string, Behavior, PoolOptions, SolveOptions<number, number>]>([
+    ['it throws', {}, {}, {}],
+    ['it rejects, with concurrency', { failMs: 0 }, { concurrency: 3 }, {}],
+    ['it fails slowly', { failMs: 100 }, {}, {}],
+    ['tasks take seconds', { taskMs: 5_000 }, {}, {}],
+    ['the others take seconds to start', { startMs: 5_000 }, {}, {}],
+    ['retries have a delay', {}, {}, { retry: { ...retry, delay: 20 } }],
+    ['tasks have keys', {}, { concurrency: 2 }, { key: (task) => task % 7 }],
+    ['tasks have priorities', {}, {}, { priority: (task) => task % 3 }],
+    ['results are ordered', { failMs: 0 }, {}, { ordered: true }],
+  ])('in a stream and in calls: %s', async (_, behavior, poolOptions, options) => {
+    const pool = open(behavior, poolOptions);
+    const call = (task: number) =>
+      pool.run(task, { retry: options.retry ?? retry, key: options.key?.(task), priority: options.priority?.(task) });
+    const [streamed, called] = await Promise.all([
+      all(pool.solve(tasks, { retry, ...options })),
+      Promise.all(tasks.map(call)),
+    ]);
+    expect(options.ordered ? streamed : streamed.toSorted((a, b) => a - b)).toEqual(tasks);
+    expect(called).toEqual(tasks);
+  });
+
+  it.each([1, 2])('in an ordered stream of generators, with concurrency %d', async (concurrency) => {
+    const pool = open({ failMs: 50, results: 30 }, { concurrency });
+    const some = tasks.slice(0, 20);
+    const results = await all(pool.solve(some, { retry, ordered: true, resultCapacity: 16 }));
+    expect(results).toEqual(some.flatMap((task) => new Array(30).fill(task)));
+  });
+});
+
+it('a broken worker gets every attempt if it is the only one', async () => {
+  const outcomes = await all(open({}, { size: 1 }).outcomes(tasks, { retry }));
+  expect(outcomes).toMatchObject(tasks.map(() => ({ status: 'failed', attempts: 3 })));
+});
