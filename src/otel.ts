@@ -8,7 +8,6 @@
 export { type Instrumentable, type InstrumentOptions, instrument } from './addons/monitor/otel/instrument.js';
 export { traced } from './addons/monitor/otel/traced.js';
 export type {
-  HostDetails,
   Percentiles,
   Phase,
   PoolStatus,

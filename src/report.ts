@@ -9,9 +9,6 @@ export type { Reportable } from './addons/monitor/report/observed-pool.js';
 export { type ReportOptions, report } from './addons/monitor/report/report.js';
 export { trace } from './addons/monitor/report/trace.js';
 export type {
-  HostDetails,
-  HostPhase,
-  HostStatus,
   Percentiles,
   Phase,
   PoolStatus,

@@ -13,7 +13,6 @@ export {
   type Watched,
 } from './addons/monitor/terminal/show-progress.js';
 export type {
-  HostDetails,
   Percentiles,
   Phase,
   PoolStatus,

@@ -26,7 +26,6 @@ export function decodeAnswer(
   frame: OutcomesFrame,
   rules: AnswerRules,
   at: number,
-  host?: string,
 ): PlanEvent & { type: 'answered' } {
   const { leases, values, ranMs, times } = frame;
   const taskAt = (position: number): Task | undefined =>
@@ -88,7 +87,6 @@ export function decodeAnswer(
     ranMs,
     times,
     at,
-    host,
   };
 }
 

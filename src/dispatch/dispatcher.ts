@@ -57,7 +57,7 @@ export class Dispatcher {
   private hasWarned = false;
   private readonly planner: Planner;
   private readonly config: DispatcherConfig;
-  readonly timeouts: TimeoutMonitor;
+  private readonly timeouts: TimeoutMonitor;
   private readonly sender: TaskSender;
   private readonly retries: RetryTimers;
   private readonly wakeUp: DeadlineTimer;
@@ -222,8 +222,7 @@ export class Dispatcher {
     const ledger = this.state.workers.get(worker);
     if (!ledger) return;
     const decoded = this.serializer ? decodeValues(frame, this.serializer) : frame;
-    const host = decoded.failed && this.config.watch?.hostOf?.(worker);
-    this.apply(decodeAnswer(ledger, decoded, this.rules, this.now(), host));
+    this.apply(decodeAnswer(ledger, decoded, this.rules, this.now()));
   }
 
   /** Delivers partial results. They do not settle their tasks, unless the serializer or the sink refuses one. */
@@ -254,7 +253,6 @@ export class Dispatcher {
   /** Fails a task whose solver is still at work. It is stopped as if its time were over. */
   private failRunning(worker: WorkerId, lease: LeaseId, task: Task, error: Error): void {
     const at = this.now();
-    const host = this.config.watch?.hostOf?.(worker);
     this.apply({
       type: 'timed-out',
       worker,
@@ -263,7 +261,6 @@ export class Dispatcher {
       retryAfterMs: undefined,
       ranMs: at - task.leasedAt,
       at,
-      host,
     });
   }
 

@@ -7,8 +7,6 @@ import type { FeedConfig } from './plan/model/plan-state.js';
 
 /** Passes the events of a pool on to its observers. */
 export class ObserverHub {
-  /** Set if the workers are on hosts. */
-  hostOf: ((worker: WorkerId) => string | undefined) | undefined;
   private observers: readonly Observer[] = [];
   private readonly lost = new Set<WorkerId>();
   private readonly solvers = new Map<FeedId, string>();
@@ -31,9 +29,8 @@ export class ObserverHub {
     return this.observers.some((each) => each.wantsTimes);
   }
 
-  /** The signals of this machine do not reach hosts. */
   get doubter(): Observer | undefined {
-    return this.hostOf ? undefined : this.observers.find((each) => each.doubt);
+    return this.observers.find((each) => each.doubt);
   }
 
   opened({ id, solver, maxUnsettled }: FeedConfig): void {
@@ -58,7 +55,7 @@ export class ObserverHub {
     if (command.type === 'feed-over') this.solvers.delete(command.feed);
     if (this.observers.length === 0) return;
     const at = this.now();
-    for (const each of this.observers) notifyObserver(each, command, at, this);
+    for (const each of this.observers) notifyObserver(each, command, at);
   }
 
   phase(phase: Phase): void {
@@ -80,16 +77,16 @@ export class ObserverHub {
   }
 }
 
-function notifyObserver(to: Observer, command: Command, at: number, { hostOf }: ObserverHub): void {
+function notifyObserver(to: Observer, command: Command, at: number): void {
   switch (command.type) {
     case 'lease':
       return to.started?.(command.worker, command.tasks, at);
     case 'deliver':
-      return to.done?.(command.worker, command.tasks, command.times, at, hostOf?.(command.worker));
+      return to.done?.(command.worker, command.tasks, command.times, at);
     case 'ended': {
       const { task } = command;
       const worker = task.several?.worker ?? 0;
-      return to.done?.(worker, [task], at - task.leasedAt, at, hostOf?.(worker));
+      return to.done?.(worker, [task], at - task.leasedAt, at);
     }
     case 'fail':
       return to.failed?.(command.task, command.last, at);

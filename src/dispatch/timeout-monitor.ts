@@ -17,8 +17,6 @@ export interface TimeoutMonitorConfig {
    * always could.
    */
   readonly fair?: (SchedulerLike & { stoodStill(from: number, to: number): number }) | undefined;
-  /** The workers are on other machines, whose hosts keep the time limits. */
-  readonly isRemote?: boolean;
   /** Returns the content of a worker's lease block, if it has one. */
   running(worker: WorkerId): readonly RunningLease[] | undefined;
   /** Terminates a worker by force; `lost` follows. */
@@ -48,17 +46,17 @@ export class TimeoutMonitor {
 
   /** Schedules a check at time `at`. */
   arm(at: number): void {
-    if (!this.config.isRemote) this.deadlines.arm(at);
+    this.deadlines.arm(at);
   }
 
   /** Fails an attempt that has exceeded its time limit. */
-  expire(worker: WorkerId, lease: LeaseId, ranMs: number, at: number, host?: string): void {
+  private expire(worker: WorkerId, lease: LeaseId, ranMs: number, at: number): void {
     const { ledger } = this;
     const task = taskOf(ledger.state.workers.get(worker), lease);
     if (!task) return;
     const error = timeoutError(task);
     const retryAfterMs = ledger.retryAfter(task, error);
-    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at, host });
+    ledger.apply({ type: 'timed-out', worker, lease, error, ranMs, retryAfterMs, at });
   }
 
   /** Cancels the timer if no worker holds a task. */

@@ -95,18 +95,10 @@ export interface LingeringThreads {
   endingOf(worker: WorkerId): ThreadEnding;
 }
 
-/** The attempt that has printed a line: its number, or 0 outside of tasks, and its lease. */
-export interface PrintedBy {
-  readonly attempt: number;
-  readonly lease: number | undefined;
-}
-
 /** Takes what the workers of a pool print. */
 export interface WorkerLogs {
   /** Connects this to its pool, before any thread starts. */
-  connect(lines$: { next(line: LogLine, by: PrintedBy): void }, observers: { add(observer: Observer): void }): void;
-  /** Emits what these leases have printed without a line break. For a host, whose observers see no tasks. */
-  finishLines(worker: WorkerId, first: number, count: number): void;
+  connect(lines$: { next(line: LogLine): void }, observers: { add(observer: Observer): void }): void;
   /**
    * Takes over what a worker prints to its streams, and returns the `hear` of its `RawThread`.
    *

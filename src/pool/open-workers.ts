@@ -87,7 +87,7 @@ const inlineBackoff: StartTimer = (work, ms) => {
   return () => waiting.unsubscribe();
 };
 
-/** Creates the workers of this machine. They are started, even later ones, in the present async context. */
+/** Creates the workers of a pool. They are started, even later ones, in the present async context. */
 export function createCrew(
   options: CheckedPoolOptions,
   open: OpenLink,

@@ -6,7 +6,6 @@ import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
 import type { KeyRules } from '../base/contract/task-queue.js';
-import { RearguardError } from '../base/errors/error-classes.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
 import { registeredSerializers, threadsJsSerializer } from '../base/interop/threads-js-serializers.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
@@ -82,7 +81,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   private readonly config: CoreConfig;
   private readonly awaitIdle: (() => void)[] = [];
   private readonly metrics: StatusMetrics;
-  /** Number of tasks that the workers of this machine run at a time. The plan may not have seen its last change yet. */
+  /** Number of tasks that the workers run at a time. The plan may not have seen its last change yet. */
   private capacity: number;
   private reportedPhase: Phase | undefined;
   private readonly cloneRules: CloneRules;
@@ -157,7 +156,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     this.waiting = new WaitingForWorkers({
       ...config,
       outage: () => this.workers.presentOutage,
-      isReady: () => crew.isReady ?? dispatcher.state.workers.size > 0,
+      isReady: () => crew.isReady,
       refusal: () => this.refusal(),
       hasQueued: () => this.queued > 0 && !dispatcher.state.paused,
       failCalls: (reason) => {
@@ -166,7 +165,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
       failStreams: (error) => dispatcher.state.paused || this.feeds.cancelWaiting(error),
       changed: () => this.changed(),
     });
-    crew.start?.();
+    crew.start();
     this.changed();
   }
 
@@ -191,7 +190,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   }
 
   get size(): number {
-    return this.stages.crew.size ?? this.stages.membership.size;
+    return this.stages.membership.size;
   }
 
   idle(): Promise<void> {
@@ -210,13 +209,12 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const limits = checkLimit(option, given);
     const { crew, dispatcher } = stages;
     if ('rate' in limits) return dispatcher.apply({ type: 'rate-changed', rate: limits.rate });
-    if (!crew.resize) throw new RearguardError('hosts set their own size: start or stop a host instead');
     const by = limits.size.max * config.concurrency - this.capacity;
     this.capacity += by;
     // Workers that are too many retire first, or the plan would give them more tasks.
     dispatcher.together(() => {
       dispatcher.apply({ type: 'resized', by });
-      crew.resize?.(limits.size);
+      crew.resize(limits.size);
     });
   }
 
@@ -232,8 +230,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const workers = membership.workerStatus();
     const rest = { closing, dropped: this.feeds.dropped, lostWorkers, lingering, workers };
     const counts = statusOf(this.phase, dispatcher.state, (feed) => this.feeds.total(feed), rest);
-    const status = this.metrics.status(counts, countsBySolver(dispatcher.state, this.solverNames));
-    return this.stages.crew.describe?.(status) ?? status;
+    return this.metrics.status(counts, countsBySolver(dispatcher.state, this.solverNames));
   }
 
   measure(): () => void {
@@ -258,8 +255,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
       abortedBy(call.signal) ?? this.refusal() ?? this.refuseSolver(call.solver) ?? this.callLimit.refusal();
     if (refused) return call.reject(refused.error);
     const isKeyed = call.marks !== undefined && call.marks.key !== NO_KEY;
-    const label = call.label && this.stages.dispatcher.state.lanes && call.label;
-    const calls = isKeyed || label ? this.calls.keyedOf(call.solver, label, isKeyed) : this.calls.of(call.solver);
+    const calls = isKeyed ? this.calls.keyedOf(call.solver) : this.calls.of(call.solver);
     this.stages.observers.called(calls.feed, calls.next);
     calls.add(value, call);
     this.callLimit.called();
@@ -304,10 +300,8 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
         loadedSerializers?.() ?? registeredSerializers,
         config.spread,
       );
-    const known = this.solverNames;
-    // A host that joins later may have a newer worker file.
-    this.solverNames = [...new Set([...(known ?? []), ...(offer ?? [])])];
-    if (known) return;
+    if (this.solverNames) return;
+    this.solverNames = offer ?? [];
     this.feeds.cancelRefused();
     for (const calls of this.calls.all) {
       const refused = this.refuseSolver(calls.solver);
@@ -333,7 +327,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
   changed(): void {
     const { feeds, calls, shutdown, waiting } = this;
     waiting.update();
-    this.stages.crew.keepProcessAlive?.(feeds.size > 0 || calls.pending > 0 || shutdown.hasBegun || waiting.isAwaited);
+    this.stages.crew.keepProcessAlive(feeds.size > 0 || calls.pending > 0 || shutdown.hasBegun || waiting.isAwaited);
     this.reportPhase();
     this.shutdown.update();
     this.callLimit.update(!takesTasks(this.phase));

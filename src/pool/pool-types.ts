@@ -5,10 +5,9 @@ import type { Rerun } from '../base/contract/pool-options.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import type { Quorum } from '../base/contract/quorum.js';
 import type { OpenSource } from '../base/contract/source.js';
-import type { Inherited, KeyAndPriority, Task } from '../base/contract/task.js';
+import type { KeyAndPriority, Task } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { PoolClosedError } from '../base/errors/error-classes.js';
-import type { Crew } from '../crew/crew.js';
 import type { Outlet } from '../pipeline/outlet.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
 import type { Call } from '../results/promise-sink.js';
@@ -37,8 +36,6 @@ export interface FeedRequest {
   readonly payload?: ((value: unknown) => unknown) | undefined;
   /** See `Stage.sizeOf`. */
   readonly sizeOf?: ((value: unknown) => number) | undefined;
-  /** See `FeedConfig.adopt`. */
-  readonly adopt?: ((task: Task) => Inherited | undefined) | undefined;
   /** Where later stages pause the results. Absent if they are not emitted by an Observable. */
   readonly outlet?: Outlet | undefined;
   /** Present if the results are iterated over. */
@@ -51,8 +48,6 @@ export interface FeedRequest {
   readonly timeout: number | undefined;
   /** The marks of a task may give it a time limit. */
   readonly marksTimeouts?: boolean;
-  /** The option `on`. */
-  readonly label?: string | undefined;
   /** Receives what a task reports. May throw. */
   readonly progress?: ((value: unknown, task: unknown) => void) | undefined;
   /** If undefined, a task may have only one result. */
@@ -76,29 +71,6 @@ export interface FeedRequest {
   sink(events: SinkEvents): ResultSink;
   /** Called once, when nothing more will reach the sink. */
   ended(ending: Ending): void;
-}
-
-/** What a pool needs of its workers, wherever they are. The optional methods of `Crew` concern only this machine. */
-export interface PoolCrew
-  extends Pick<Crew, 'isStarting' | 'isStopping' | 'send' | 'revokeUnstarted' | 'broadcast' | 'stop' | 'terminate'>,
-    Partial<
-      Pick<
-        Crew,
-        | 'start'
-        | 'isReady'
-        | 'resize'
-        | 'stopReplacing'
-        | 'running'
-        | 'setWantedWorkers'
-        | 'setHeldWorkers'
-        | 'terminateWorker'
-        | 'keepProcessAlive'
-      >
-    > {
-  /** Number of workers on other machines. */
-  readonly size?: number;
-  /** Puts hosts in the place of workers. */
-  describe?(status: PoolStatus): PoolStatus;
 }
 
 /** Controls a feed that a pool is working through. */

@@ -1,16 +1,16 @@
 import type { SchedulerLike } from 'rxjs';
 import { warn } from '#platform';
 import { asGiven } from '../base/interop/pollution.js';
+import type { Crew } from '../crew/crew.js';
 import type { DispatcherConfig } from '../dispatch/dispatcher.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { keyRulesOf } from './options/key-option-rules.js';
 import type { CoreConfig } from './pool-engine.js';
-import type { PoolCrew } from './pool-types.js';
 
-/** What the options say to the engine. `isLocal`: the workers are on this machine. */
-export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike, isLocal: boolean): CoreConfig {
+/** What the options say to the engine. */
+export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike): CoreConfig {
   const { concurrency, queueCapacity, queueBytes, startTimeout, stopTimeout, checkClones, serializer } = options;
   const capacity = options.size.max * concurrency;
   const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
@@ -24,7 +24,7 @@ export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike
     queueBytes,
     maxUnsettled: queueCapacity + capacity,
     maxQueue: asGiven(options).maxQueue ?? Number.POSITIVE_INFINITY,
-    remote: isLocal ? (options.isolation === 'process' ? 'another process' : undefined) : 'another machine',
+    remote: options.isolation === 'process' ? 'another process' : undefined,
     sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, eventLoop },
     now: () => clock.now(),
     later: (work) => void clock.schedule(work),
@@ -36,24 +36,21 @@ export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike
 export function dispatcherSettings(
   options: CheckedPoolOptions,
   clock: SchedulerLike,
-  isLocal: boolean,
-  crew: PoolCrew,
+  crew: Crew,
 ): Omit<DispatcherConfig, 'changed'> {
   return {
     ...options,
     afterTasks: options.recycle.afterTasks,
     canSeeRunning: typeof SharedArrayBuffer !== 'undefined',
-    canMove: isLocal && options.isolation !== 'process',
-    ownsWorkers: isLocal && clock === wallClock,
-    isRemote: !isLocal,
-    hasLabels: !isLocal,
+    canMove: options.isolation !== 'process',
+    ownsWorkers: clock === wallClock,
     clock,
     fair: clock === wallClock ? fairClock : undefined,
     warn,
     send: (worker, frame, transfer) => crew.send(worker, frame, transfer),
     revokeUnstarted: (worker, count) => crew.revokeUnstarted(worker, count),
-    running: (worker) => crew.running?.(worker),
-    terminateWorker: (worker, what) => crew.terminateWorker?.(worker, what),
-    setWantedWorkers: (workers) => crew.setWantedWorkers?.(workers),
+    running: (worker) => crew.running(worker),
+    terminateWorker: (worker, what) => crew.terminateWorker(worker, what),
+    setWantedWorkers: (workers) => crew.setWantedWorkers(workers),
   };
 }

@@ -8,12 +8,12 @@ import { PoolMembership } from '../quorum/pool-members.js';
 import { promiseSink } from '../results/promise-sink.js';
 import { createCrew } from './open-workers.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
-import { PoolEngine, type StageEvents } from './pool-engine.js';
-import type { PoolCore, PoolCrew } from './pool-types.js';
+import { PoolEngine } from './pool-engine.js';
+import type { PoolCore } from './pool-types.js';
 import { dispatcherSettings, engineSettings } from './stage-settings.js';
 
 /**
- * Wires the stages of a pool, and decides nothing. `open` is the way to workers on this machine.
+ * Wires the stages of a pool, and starts its workers. `isOneOff`: the pool serves one run.
  *
  *     scheduler ──► queue ──► dispatcher ◄══► crew ──► quorum ──► shutdown
  *         ▲                     │    │                               │
@@ -21,40 +21,31 @@ import { dispatcherSettings, engineSettings } from './stage-settings.js';
  *
  * Each stream brings its own scheduler and results (`streams/feed-request.ts`) to `engine.feed`.
  */
-export function assemblePool(
-  options: CheckedPoolOptions,
-  clock: SchedulerLike,
-  crewOf: (events: StageEvents) => PoolCrew,
-  open?: OpenLink,
-): PoolEngine {
-  const observers = new ObserverHub(() => clock.now());
-  if (channels) observers.add(channels(options.name, captureContext()));
-  const settings = engineSettings(options, clock, !!open);
-  return new PoolEngine(settings, (engine) => {
-    // Quorum: the states of all schedulers and workers. The shutdown of the engine asks it whether the pool is over.
-    const membership = new PoolMembership();
-    // Crew: its answers and losses go to the dispatcher, and its states to the quorum (`worker-events.ts`).
-    const crew = crewOf(engine);
-    // Dispatch: pulls tasks from the schedulers, hands them to the crew, and gives their outcomes to the results.
-    const dispatcher: Dispatcher = new Dispatcher({
-      ...dispatcherSettings(options, clock, !!open, crew),
-      watch: observers,
-      setHeldWorkers: (count, isStarving) =>
-        crew.setHeldWorkers?.(count, isStarving) ?? count >= dispatcher.state.workers.size,
-      changed: () => engine.changed(),
-    });
-    // Results of `run()` calls: their promises.
-    const calls = () => promiseSink({ later: settings.later, told: () => engine.changed() });
-    open?.logs?.connect(engine.logs$, observers);
-    open?.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
-    return { membership, crew, dispatcher, calls, observers, lingering: open?.lingering, warn };
-  });
-}
-
-/** Creates a pool on this machine and starts its workers. `isOneOff`: it serves one run. */
-export const createPool = (
+export function createPool(
   options: CheckedPoolOptions,
   open: OpenLink,
   clock: SchedulerLike = wallClock,
   isOneOff = false,
-): PoolCore => assemblePool(options, clock, ({ workers }) => createCrew(options, open, clock, workers, isOneOff), open);
+): PoolCore {
+  const observers = new ObserverHub(() => clock.now());
+  if (channels) observers.add(channels(options.name, captureContext()));
+  const settings = engineSettings(options, clock);
+  return new PoolEngine(settings, (engine) => {
+    // Quorum: the states of all schedulers and workers. The shutdown of the engine asks it whether the pool is over.
+    const membership = new PoolMembership();
+    // Crew: its answers and losses go to the dispatcher, and its states to the quorum (`worker-events.ts`).
+    const crew = createCrew(options, open, clock, engine.workers, isOneOff);
+    // Dispatch: pulls tasks from the schedulers, hands them to the crew, and gives their outcomes to the results.
+    const dispatcher = new Dispatcher({
+      ...dispatcherSettings(options, clock, crew),
+      watch: observers,
+      setHeldWorkers: (count, isStarving) => crew.setHeldWorkers(count, isStarving),
+      changed: () => engine.changed(),
+    });
+    // Results of `run()` calls: their promises.
+    const calls = () => promiseSink({ later: settings.later, told: () => engine.changed() });
+    open.logs?.connect(engine.logs$, observers);
+    open.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
+    return { membership, crew, dispatcher, calls, observers, lingering: open.lingering, warn };
+  });
+}

@@ -29,16 +29,6 @@ export class PoolMembership {
     return this.membership.join(`scheduler-${id}`, 'scheduler', state);
   }
 
-  /** Adds a host, which stands for all its workers. */
-  addHost(name: string): MemberHandle {
-    return this.membership.join(`host-${name}`, 'host', 'idle');
-  }
-
-  /** Adds the connection of a controller, which is about to be closed. */
-  addConnection(): MemberHandle {
-    return this.membership.join('connection', 'connection', 'stopping');
-  }
-
   workerJoined(id: WorkerId): void {
     this.workers.set(id, {
       member: this.membership.join(`worker-${id}`, 'worker', 'starting'),

@@ -23,8 +23,7 @@ export interface Membership {
  * `combineLatest` of nothing would complete.
  *
  * Without subscribers to `quorum$`, a report costs one assignment. With subscribers, it costs a copy of the list of
- * members, and adding a member costs a subscription to each of them. This is meant for up to a thousand members: hosts,
- * each of which reports for all of its workers.
+ * members, and adding a member costs a subscription to each of them.
  */
 export function newMembership(): Membership {
   // One map, changed in place: a copy for each new member would cost quadratic time.

@@ -24,7 +24,7 @@ export interface Work {
 
 export interface ShutdownConfig {
   readonly work: Work;
-  readonly crew: { stop(abort?: EncodedError): void; terminate(): void; stopReplacing?(): void };
+  readonly crew: { stop(abort?: EncodedError): void; terminate(): void; stopReplacing(): void };
   readonly quorum$: Observable<Quorum>;
   readonly clock: StallClock;
   /** Called once if a pool that closes has made no progress for so many ms. */
@@ -80,7 +80,7 @@ export class Shutdown {
     work.closeIntake(this.early);
     this.accounts$.next(work.accounts());
     // No task will come for a replacement, so the end must not wait for its start.
-    this.accounts$.subscribe(({ quiet }) => quiet && crew.stopReplacing?.());
+    this.accounts$.subscribe(({ quiet }) => quiet && crew.stopReplacing());
     termination(quorum$, this.accounts$).subscribe({
       next: (verdict) => {
         if (verdict === 'stop') crew.stop();

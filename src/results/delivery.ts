@@ -45,14 +45,12 @@ export const doneOutcome = (task: Task, value: unknown, worker: number | undefin
   status: 'done',
   value,
   ...facts(task, task.attempts + 1, worker, ranMs),
-  ...(task.host !== undefined && { host: task.host }),
 });
 
 export const failedOutcome = (task: Task, last: FailedAttempt): AnyOutcome => ({
   status: 'failed',
   error: last.error as (AnyOutcome & { status: 'failed' })['error'],
   ...facts(task, task.attempts, last.workerId, last.ranMs),
-  ...(last.host !== undefined && { host: last.host }),
 });
 
 export const cancelledOutcome = (task: Facts, reason: unknown): AnyOutcome => ({

@@ -8,7 +8,7 @@ import { cancelledOutcome, type Delivery, doneOutcome, failedOutcome } from './d
 type Cancelled = Delivery['cancelled'];
 
 /** The sink that the hook is the last step of. */
-export interface HookHost extends Pick<Calls<Delivery>, 'done' | 'resume'> {
+export interface HookOwner extends Pick<Calls<Delivery>, 'done' | 'resume'> {
   /** Set once nothing more is emitted. */
   muted(): Cancelled;
   /** Ends the stream. Returns false if it has an end already. */
@@ -20,10 +20,10 @@ export interface HookHost extends Pick<Calls<Delivery>, 'done' | 'resume'> {
  * then delivers it again, while a wrong `done` would lose it.
  */
 export class OutcomeHook implements Calls<Delivery> {
-  readonly done: HookHost['done'];
-  readonly resume: HookHost['resume'];
+  readonly done: HookOwner['done'];
+  readonly resume: HookOwner['resume'];
   private readonly onOutcome: (outcome: Outcome<unknown, unknown>) => unknown;
-  private readonly host: HookHost;
+  private readonly owner: HookOwner;
   private readonly isOrdered: boolean;
   private readonly inTurn: CallQueue<Delivery>;
   /** Outcomes that must not wait. */
@@ -37,16 +37,16 @@ export class OutcomeHook implements Calls<Delivery> {
   private givenUp: Cancelled;
   private hasWarned = false;
 
-  constructor(onOutcome: OutcomeHook['onOutcome'], host: HookHost, concurrency: number, isOrdered: boolean) {
+  constructor(onOutcome: OutcomeHook['onOutcome'], owner: HookOwner, concurrency: number, isOrdered: boolean) {
     this.onOutcome = onOutcome;
-    this.host = host;
-    this.done = host.done;
-    this.resume = host.resume;
+    this.owner = owner;
+    this.done = owner.done;
+    this.resume = owner.resume;
     this.isOrdered = isOrdered;
     this.inTurn = new CallQueue<Delivery>(this, isOrdered ? 1 : concurrency, false);
     const threw = (_: unknown, error: unknown) => this.threw(undefined, error);
     this.atOnce = new CallQueue<Outcome<unknown, unknown>>(
-      { call: onOutcome, threw, done: () => undefined, resume: host.resume },
+      { call: onOutcome, threw, done: () => undefined, resume: owner.resume },
       Infinity,
       false,
     );
@@ -87,7 +87,7 @@ export class OutcomeHook implements Calls<Delivery> {
   call(delivery: Delivery): unknown {
     const { task, kind, value, worker, ranMs } = delivery;
     // The hook may be what saves a result, and that must not begin after the end.
-    if (!delivery.isHandled) delivery.cancelled ??= this.host.muted();
+    if (!delivery.isHandled) delivery.cancelled ??= this.owner.muted();
     this.spreadCancel(delivery);
     if (!this.untold.delete(delivery)) return undefined;
     if (delivery.cancelled) return this.onOutcome(cancelledOutcome(task, delivery.cancelled.reason));
@@ -96,7 +96,7 @@ export class OutcomeHook implements Calls<Delivery> {
   }
 
   threw(delivery: Delivery | undefined, error: unknown): void {
-    if (!this.host.fail(error, delivery) && !this.hasWarned) {
+    if (!this.owner.fail(error, delivery) && !this.hasWarned) {
       this.hasWarned = true;
       warn(`onOutcome threw while its stream ended: ${describeThrown(error)}`);
     }

@@ -41,10 +41,7 @@ export function processingSink(
     each.cancelled ??= muted;
     each.isHandled = !each.cancelled && kind !== 'end' && !!(kind === 'failure' ? deadLetters : processResult);
     if (!each.isHandled) return undefined;
-    if (kind !== 'failure')
-      return task.host === undefined
-        ? processResult?.(value, task.value)
-        : processResult?.(value, task.value, task.host);
+    if (kind !== 'failure') return processResult?.(value, task.value);
     const { index, attempts, history = [value as FailedAttempt] } = task;
     return deadLetters?.next({ task: task.value, index, error: (value as FailedAttempt).error, attempts, history });
   };

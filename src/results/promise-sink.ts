@@ -12,8 +12,6 @@ export interface Call {
   readonly marks?: Marks | undefined;
   /** Milliseconds until its task is queued. */
   readonly delay?: number | undefined;
-  /** The option `on`. */
-  readonly label?: string | undefined;
   /** Receives what its task reports. May throw. */
   readonly progress?: ((value: unknown) => void) | undefined;
   /** Cancels the call when it is aborted. */

@@ -8,7 +8,6 @@ import { runs, scaled } from '../support/property-runs.js';
 const arbitraryExtras = fc.record({
   isAtOnce: fc.boolean(),
   hearsOfFailures: fc.boolean(),
-  relabels: fc.nat(2),
   gates: fc.nat(1),
 });
 

@@ -44,7 +44,7 @@ test('starts a server with JetStream for this machine, and leaves nothing behind
 test('keeps the folder that it was given', async () => {
   const folder = join(temporaryFolder(), 'runs');
   const running = server(['--listen', '0', '--dir', folder]);
-  await running.until('stdout', /keeps runs in .*runs\n/);
+  await running.until('stdout', /keeps queues in .*runs\n/);
   running.signal('SIGINT');
   expect((await running.ended).code).toBe(0);
   expect(readdirSync(folder)).toEqual(['jetstream']);

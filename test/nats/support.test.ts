@@ -62,7 +62,7 @@ describe('the server of a test file', () => {
   });
 
   it('says what the server said when it does not start', async () => {
-    await expect(startNatsServer({ config: 'nonsense: [' })).rejects.toThrow(/ended with 1 at its start:[\s\S]+line 9/);
+    await expect(startNatsServer({ config: 'nonsense: [' })).rejects.toThrow(/ended with 1 at its start:[\s\S]+line 8/);
   });
 });
 

@@ -5,7 +5,7 @@ import { startNatsServer } from '../../../test/support/nats/nats-server.mjs';
 const MONITOR = 8222;
 const JOIN_MS = 20_000;
 
-export async function startServers(machines, bin, starts = 4) {
+export async function startServers(machines, starts = 4) {
   const routes = machines.map(({ address }) => `"nats://${address}:6222"`).join(', ');
   const nodes = [];
   const close = () => Promise.all(nodes.map((node) => node.close()));
@@ -40,7 +40,7 @@ export async function startServers(machines, bin, starts = 4) {
       if (starts === 1) throw new Error(`the cluster has not formed within ${JOIN_MS / 1_000} s`);
       await close();
       nodes.length = 0;
-      return await startServers(machines, bin, starts - 1);
+      return await startServers(machines, starts - 1);
     }
   } catch (error) {
     await close();

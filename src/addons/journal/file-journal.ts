@@ -46,7 +46,7 @@ export interface FileJournalOptions {
    *
    * Without this text, a job is its worker and its `solver`. A worker file is known by its path, not by its content. It
    * stays the same if the journal moves, or both move together, or it has the same place in a package of the same name.
-   * A hash that a bundler has added to its name is ignored. Hosts are known by the `name` of their pool. Workers that are
+   * A hash that a bundler has added to its name is ignored. Workers that are
    * given as functions cannot be told apart, so name their jobs here.
    */
   readonly job?: string | undefined;

@@ -314,10 +314,9 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     return known;
   }
 
-  /** Tasks on other machines cannot kill this process. */
   private watchCrashes(journal: number, retried: number): void {
     const { pool, names } = this;
-    if (!pool || !this.stream.crew.worker) return;
+    if (!pool) return;
     this.crashes = new CrashFile(this.real, journal);
     const { found } = this.crashes;
     if (!found || found.calm > 0) return;

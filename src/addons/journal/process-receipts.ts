@@ -5,10 +5,10 @@ import { isThenable } from '../../base/interop/is-thenable.js';
  * receipt, so a result counts as taken only when it was processed.
  */
 export const processReceipts =
-  (process: (result: unknown, task: unknown, ...host: [string?]) => unknown) =>
-  (given: unknown, task: unknown, ...host: [string?]): unknown => {
+  (process: (result: unknown, task: unknown) => unknown) =>
+  (given: unknown, task: unknown): unknown => {
     const receipt = given as { value: unknown };
-    const processed = process(receipt.value, task, ...host);
+    const processed = process(receipt.value, task);
     const withValue = (value: unknown): unknown => Object.assign(receipt, { value });
     return isThenable(processed) ? Promise.resolve(processed).then(withValue) : withValue(processed);
   };

@@ -69,9 +69,12 @@ export class QueueLink {
         signal.throwIfAborted();
         if (cause instanceof RearguardError || cause instanceof RangeError) throw cause;
         if (isFinal(cause, clients.nc))
-          throw new ConnectionError(`cannot ${what} the queue ${this.options.name}: ${describeThrown(cause)}`, {
-            cause,
-          });
+          throw new ConnectionError(
+            `cannot ${what} the queue ${this.options.name}: ${describeThrown(cause)}${inboxHint(cause)}`,
+            {
+              cause,
+            },
+          );
         this.noteFailure(what, cause, since, clients.nc);
       }
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
@@ -151,6 +154,12 @@ export class QueueLink {
 
 const isConnection = (given: CheckedQueue['connection']): given is NatsConnection =>
   typeof given === 'object' && 'publish' in given && typeof given.publish === 'function';
+
+/** The queue subscribes only to its reply inbox. */
+const inboxHint = (error: unknown): string =>
+  /permissions violation for subscription/i.test((error as Error).message)
+    ? '; set inboxPrefix of the connection to a prefix that this user may subscribe to'
+    : '';
 
 /** Whether another try cannot help. */
 function isFinal(error: unknown, nc: NatsConnection): boolean {

@@ -1,7 +1,5 @@
 /** One line that a worker printed. */
 export interface LogLine {
-  /** Name of the host, if the line comes from one; see `rearguard/nats`. `workerId` is then that on the host. */
-  readonly host?: string | undefined;
   readonly workerId: number;
   /** Id of the task that printed it, as in `TaskContext`. Undefined outside of tasks: in hooks, and while the worker file loads. */
   readonly taskId: number | undefined;

@@ -11,8 +11,6 @@ type OutcomeFacts<T> = {
   readonly attempts: number;
   /** Id of the worker that ran the last attempt; `undefined` if the task was cancelled. */
   readonly workerId: number | undefined;
-  /** Name of the host that ran the last attempt, if that was another machine. */
-  readonly host?: string;
   /** Milliseconds from when the task was pulled until it was handed to its last worker. */
   readonly queuedMs: number;
   /** Running time of the last attempt in milliseconds, measured in the worker; 0 if the task was cancelled. */
@@ -35,8 +33,6 @@ export interface FailedAttempt {
   /** The error of this attempt: a `TaskError` or one of its subclasses, `TaskTimeoutError` and `WorkerLostError`. */
   readonly error: Error;
   readonly workerId: number;
-  /** Name of the host that ran it, if that was another machine. */
-  readonly host?: string | undefined;
   /** Running time in milliseconds. If the worker was lost, the time since the task was handed to it. */
   readonly ranMs: number;
   /**

@@ -26,7 +26,7 @@ export interface Observer {
   /** The tasks are handed to a worker. `at` is the time on the pool's clock in ms, here and below. */
   started?(worker: WorkerId, tasks: readonly Task[], at: number): void;
   /** The tasks are done. `times` is the running time of each task in ms, or one number if only the mean is known. */
-  done?(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number, host?: string): void;
+  done?(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number): void;
   /**
    * Is asked before a task fails for good in a stream that keeps its failures. It must call `end`, at once or later: with
    * a reason to cancel the task instead, or without one.

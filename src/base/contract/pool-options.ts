@@ -106,7 +106,7 @@ export interface Rate {
 }
 
 /**
- * Limits for each key, such as a tenant or a host. They count within one stream, or among the calls of one solver.
+ * Limits for each key, such as a tenant or a domain. They count within one stream, or among the calls of one solver.
  *
  * **Backpressure** Tasks that wait for their key stay in the queue and count against `queueCapacity` or `maxQueue`. They
  * occupy no worker.
@@ -317,7 +317,7 @@ export interface PoolOptions {
    * only one side has registered are not noticed, so import it from one module.
    *
    * It gets each task, result, child task, report and broadcast by itself, and `setupData`. A journal stores with it
-   * what JSON cannot hold. It does not get thrown values, the data of `fromThread`, or the `setupData` of a host. Dead
+   * what JSON cannot hold. It does not get thrown values or the data of `fromThread`. Dead
    * letters have the task as it was given. A buffer that it writes into its bytes is copied, even if it is moved.
    *
    * **Errors** If it throws at a task or a result, on either side, only that task fails, with the error as `cause`.
@@ -383,14 +383,14 @@ export interface SolveOptions<T, R, P = R, U = T> {
   /**
    * Processes each result before it is emitted, for example to save it. The return value is emitted in place of the
    * result; a promise is awaited first. If a task has several results, each of them is processed. What it throws errors
-   * the stream. `host` names the host that solved the task, if that was another machine. Default: none.
+   * the stream. Default: none.
    */
-  processResult?(result: R, task: T, host?: string): P | PromiseLike<P>;
+  processResult?(result: R, task: T): P | PromiseLike<P>;
   /**
    * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
    * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before
    * the result is emitted. A failed task does not end the stream. What it throws errors the stream. The idea is the
-   * acknowledger of Broadway. Beside a `journal` it also hears of tasks that were done before. Refused by `natsPool`.
+   * acknowledger of Broadway. Beside a `journal` it also hears of tasks that were done before.
    * Default: none.
    *
    * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
@@ -410,7 +410,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * this thread with its methods, and all other options get it.
    *
    * It may be called more than once for a task, so it must not change anything, and it cannot be async. If it throws, that task fails without a
-   * retry. A solver that enqueues child tasks errors the stream. Refused by `natsPool`. Default: the whole task
+   * retry. A solver that enqueues child tasks errors the stream. Default: the whole task
    * travels.
    */
   payload?(task: T): U;
@@ -541,15 +541,9 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * was cancelled.
    *
    * An Observable then completes, so that operators such as `bufferCount` flush. If partial results are useless, throw
-   * `reason`: what this function throws errors the stream. `map`, `iterate`, `transform` and `natsPool` always error.
+   * `reason`: what this function throws errors the stream. `map`, `iterate` and `transform` always error.
    */
   onInterrupted?(reason: PoolClosedError): void;
-  /**
-   * The label of the hosts that may run the tasks, such as `gpu`. In a pool over many machines, the tasks and their child tasks run only on hosts that have it
-   * among their `labels`. While there is none, they wait, and hold up no other tasks. A pool on one machine ignores it.
-   * Default: any host.
-   */
-  readonly on?: string | undefined;
   /**
    * Whether and how failed tasks are retried. A whole number from 0 counts retries, as in `retry(3)` of RxJS: 3 is short
    * for `{ attempts: 4 }`, and 0 means none. What `delay` or `when` throws errors the stream. A `RetryAfterError` does not
@@ -686,8 +680,6 @@ export interface TaskOptions<T = unknown> {
    * {@includeCode ../../../docs/snippets/guides/urgent-and-later.ts}
    */
   readonly delay?: number | undefined;
-  /** The label of the hosts that may run the task. Works like `SolveOptions.on`. Default: any host. */
-  readonly on?: string | undefined;
   /**
    * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error.
    * Default: reports are dropped.

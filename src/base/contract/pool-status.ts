@@ -6,29 +6,12 @@ import type { MemberState } from './quorum.js';
  */
 export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
 
-/** What a host says about itself, over all controllers that it serves. A controller learns it about twice a second. */
-export interface HostDetails {
-  /** Its option `labels`, sorted. */
-  readonly labels: readonly string[];
-  /** Number of tasks that it runs at a time. */
-  readonly slots: number;
-  /** Tasks that run on it or wait there for a worker. */
-  readonly held: number;
-  /** Milliseconds since the oldest of them arrived; 0 if there is none. */
-  readonly oldestMs: number;
-  readonly workers: readonly Pick<WorkerStatus, 'id' | 'state' | 'tasks' | 'busyMs'>[];
-}
-
 /** `T` without its name, which `rearguard` does not export. So the declarations of a user's code can spell it out. */
 type Spelt<T> = T extends unknown ? { readonly [N in keyof T]: T[N] } : never;
 
 /** Status of one worker. */
 export interface WorkerStatus {
   readonly id: number;
-  /** Name of the host, if this is a host with a crew of its own; see `rearguard/nats`. */
-  readonly name?: string | undefined;
-  /** More about the host, if this is one. */
-  readonly host?: Spelt<HostDetails> | undefined;
   readonly state: MemberState;
   /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
   readonly tasks: number;
@@ -65,8 +48,6 @@ export interface PoolStatus {
   readonly closing: boolean;
   /** Whether the pool is paused and hands no new tasks to workers; see `pause()`. */
   readonly paused: boolean;
-  /** Only of `natsPool`: the server has no room for what must be stored, so the run stands still. See `storageTimeout`. */
-  readonly storageFull?: boolean;
   /** Number of tasks taken from schedulers or given to `run()`. */
   readonly pulled: number;
   /** Number of child tasks. */
@@ -112,8 +93,7 @@ export interface PoolStatus {
   readonly ranMs: Spelt<Percentiles> | undefined;
   readonly workers: readonly WorkerStatus[];
   /**
-   * The share of each named solver that was given a call or a stream, by its name. Absent if there is none, and in
-   * `natsPool`, where a run has only one solver.
+   * The share of each named solver that was given a call or a stream, by its name. Absent if there is none.
    */
   readonly solvers?: Readonly<Record<string, Spelt<SolverStatus>>>;
   /** Mean `busyShare` of the workers that have not stopped, from 0 to 1. */
@@ -137,25 +117,3 @@ export type SolverStatus = Pick<
   | 'queuedMs'
   | 'ranMs'
 >;
-
-/** Phase of a host: `connecting` (also until its first worker is ready, and while none can be started), then `waiting` (for a controller) and `serving` in turns, then `leaving` (takes nothing new), and `stopped` or `failed`. */
-export type HostPhase = 'connecting' | 'waiting' | 'serving' | 'leaving' | 'stopped' | 'failed';
-
-/** State and counters of a host at one moment. */
-export interface HostStatus extends HostDetails {
-  readonly phase: HostPhase;
-  /** Name of the host in the status of its controllers. */
-  readonly host: string;
-  /** Number of controllers that it serves now. */
-  readonly controllers: number;
-  /** Attempts that its workers have ended, or that were lost with a worker. */
-  readonly done: number;
-  /** Number of these attempts that failed. */
-  readonly failed: number;
-  /** Tasks that came to it after an earlier attempt, here or elsewhere, had failed or was lost. */
-  readonly redelivered: number;
-  /** Milliseconds that its workers have spent running tasks. */
-  readonly busyMs: number;
-  /** Workers that exited unexpectedly or had to be terminated by force. */
-  readonly lostWorkers: number;
-}

@@ -10,15 +10,12 @@
  */
 export type MemberState = 'starting' | 'idle' | 'busy' | 'stopping' | 'stopped' | 'lost';
 
-/** One member of the quorum: a scheduler, a worker, a host or a connection. */
+/** One member of the quorum: a scheduler or a worker. */
 export type Member = {
-  /** Unique name in the pool, such as `scheduler-1`, `worker-3` or `host-name`. */
+  /** Unique name in the pool, such as `scheduler-1` or `worker-3`. */
   readonly id: string;
-  /**
-   * Kind of the member. A host is a crew on another machine. It reports one state for all its workers: `busy` while any
-   * of them has a task. The connection of a controller to NATS is a member only at the end: `stopping` until it is closed.
-   */
-  readonly kind: 'scheduler' | 'worker' | 'host' | 'connection';
+  /** Kind of the member. */
+  readonly kind: 'scheduler' | 'worker';
   readonly state: MemberState;
 };
 

@@ -74,11 +74,6 @@ export interface Task extends KeyAndPriority {
   readonly suspect: boolean;
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */
   readonly history: readonly FailedAttempt[] | undefined;
-  /** Name of the host that had the task last, if that was another machine. Set by the crew that sends it there. */
-  host?: string;
   /** `undefined` until the task is known to give several results. */
   readonly several: MultiResultState | undefined;
 }
-
-/** What a task keeps from the controllers that had it before. */
-export type Inherited = Partial<Pick<Task, 'index' | 'attempts' | 'losses' | 'suspect' | 'history'>>;

@@ -11,7 +11,7 @@ export interface WorkerInit extends CloneRules {
   readonly concurrency: number;
   /** It travels packed. */
   readonly setupData: unknown;
-  /** Only if the pool has a serializer, which has encoded `setupData` then. A host has none. */
+  /** Only if the pool has a serializer, which has encoded `setupData` then. */
   readonly sample?: Sample;
   readonly block: LeaseBlock | undefined;
   /** The file that stands for shared memory in a process. The worker itself opens it. */

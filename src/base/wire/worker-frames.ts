@@ -28,8 +28,6 @@ export interface TasksFrame {
   readonly type: 'tasks';
   readonly first: LeaseId;
   readonly values: unknown[];
-  /** Buffers in the values whose originals are on another machine. They may be moved, and the tasks can still be taken back. */
-  copies?: ArrayBuffer[] | undefined;
   /** The task ids: the first one if they are consecutive, or else one for each task. */
   readonly ids: number | number[];
   /** The attempt of each task; undefined if all are 1. */

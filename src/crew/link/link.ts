@@ -10,8 +10,6 @@ export interface Loss {
   /** A phrase such as `exited with code 3`, `ran out of memory` or `threw outside any task`. */
   readonly reason: string;
   readonly exitCode: number | undefined;
-  /** Name of the host, if the worker was on another machine. */
-  readonly host?: string;
   /** The signal that ended a worker process. */
   readonly signal?: string | undefined;
   /** What the worker threw, if that is known. */

@@ -76,9 +76,8 @@ type Waiting = 'cancel' | 'finish';
  * `mergeMap` works on their last results.
  * A run that starts after a signal is not drained by it.
  *
- * With `whenLeft: 'keep'`, a `natsPool` leaves the rest of its run to the next controller. In browsers, which have no
- * signals, this function does nothing. A `TeardownError` is reported only by your own call to `close()`, which has the
- * same outcome.
+ * In browsers, which have no signals, this function does nothing. A `TeardownError` is reported only by your own call
+ * to `close()`, which has the same outcome.
  *
  * @typeParam T - task.
  * @typeParam R - result.

@@ -146,7 +146,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
 
   /**
    * Resolves once the workers are up: `size` of them, or `size.min`, have run `setup`. If some keep failing, the others
-   * are enough. With `min: 0` it waits only during an outage, and in `openNatsPool` it waits for the first host. Each
+   * are enough. With `min: 0` it waits only during an outage. Each
    * read asks anew, so it also waits for the end of an outage, and for the workers that `resize` adds.
    *
    * It rejects with `SpawnError` if the worker file cannot be loaded, or an outage has lasted `outageTimeout`; with
@@ -190,7 +190,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @typeParam N - the option `solver`.
    * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
    * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
-   * @param options - cancellation, transfer, time limit, retries, key, priority, delay, label and progress.
+   * @param options - cancellation, transfer, time limit, retries, key, priority, delay and progress.
    * @returns a promise of the result. It rejects with one of these:
    * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
@@ -212,11 +212,10 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     const origin = mayRecordStack() ? new Error() : undefined;
     return new Promise<ResultFor<R, S, N>>((resolve, reject) => {
       const checked = options === undefined ? NO_OPTIONS : checkForCaller(this.check, options as TaskOptions);
-      const { solver, signal, transfer, timeout, retry, maxAttempts, delay, on, onProgress } = checked;
+      const { solver, signal, transfer, timeout, retry, maxAttempts, delay, onProgress } = checked;
       const inContext = (retry ?? onProgress) && captureContext();
       const call: PromisedCall = {
         delay,
-        label: on,
         progress: onProgress && ((value) => inContext?.(() => onProgress(value))),
         solver,
         signal,
@@ -419,7 +418,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * `maxQueue` follow. It works while the pool closes, and does nothing once all tasks are done then.
    *
    * @param size - a whole number from 1, or a range `{ min, max }`, whichever the pool had before.
-   * @throws OptionError: `size` is invalid. RearguardError: the pool is one of `openNatsPool`, whose hosts have their own sizes.
+   * @throws OptionError: `size` is invalid.
    * @example
    * {@includeCode ../../../docs/snippets/guides/resize.ts}
    */
@@ -429,8 +428,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
 
   /**
    * Changes the option `rate`, for all streams and calls, including the tasks that wait. Attempts that still count
-   * against the old rate count against the new one; without an old rate, the count begins now. `perKey.rate` and the
-   * `shared.rate` of many machines stay as they are, and apply as well.
+   * against the old rate count against the new one; without an old rate, the count begins now. `perKey.rate` is
+   * unchanged, and applies as well.
    *
    * @param rate - `{ limit, perMs }`, or `undefined` for no limit.
    * @throws OptionError: `rate` is invalid.

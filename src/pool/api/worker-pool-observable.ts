@@ -4,18 +4,11 @@ import type { Observer } from '../../base/contract/pool-observer.js';
 import type { PoolOptions, Rate } from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
-import { RearguardError } from '../../base/errors/error-classes.js';
 import { DRAIN_CALLED, withCause } from '../../quorum/early-end.js';
 import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
 import type { PoolCore } from '../pool-types.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 import { type CloseOptions, cancelsWaiting } from './close-options.js';
-
-function refuseLimit(option: string): never {
-  throw new RearguardError(
-    `the ${option} of a natsPool cannot change: start or stop hosts, or start the run again with another rate`,
-  );
-}
 
 /**
  * The Observable of results that `workerPool` returns, with the status and the controls of its run.
@@ -56,7 +49,7 @@ export class WorkerPool<R> extends PausableObservable<R> {
   private readonly setLimit: PoolCore['setLimit'];
 
   /** @internal */
-  constructor(shared: SharedMissionRun, setLimit: PoolCore['setLimit'] = refuseLimit) {
+  constructor(shared: SharedMissionRun, setLimit: PoolCore['setLimit']) {
     super((subscriber) => shared.join(subscriber));
     this.shared = shared;
     this.setLimit = setLimit;
@@ -73,7 +66,7 @@ export class WorkerPool<R> extends PausableObservable<R> {
   /**
    * Changes the option `size` of the active run and of later ones, like `Pool.resize`.
    *
-   * @throws OptionError: `size` is invalid. RearguardError: this is a `natsPool`.
+   * @throws OptionError: `size` is invalid.
    */
   resize(size: NonNullable<PoolOptions['size']>): void {
     this.setLimit('size', size);
@@ -82,7 +75,7 @@ export class WorkerPool<R> extends PausableObservable<R> {
   /**
    * Changes the option `rate` of the active run and of later ones, like `Pool.setRate`.
    *
-   * @throws OptionError: `rate` is invalid. RearguardError: this is a `natsPool`.
+   * @throws OptionError: `rate` is invalid.
    */
   setRate(rate: Rate | undefined): void {
     this.setLimit('rate', rate);

@@ -3,7 +3,7 @@ import type { RunCalls } from './run-calls.js';
 /**
  * The `run()` calls of a pool. Those of each solver are a feed of their own, so that a quick solver does not wait
  * behind the queue of a slow one, and each gets batches of its own size. Calls with a key
- * are another feed, so that other calls do not pay for their queue. So are the calls for each label.
+ * are another feed, so that other calls do not pay for their queue.
  */
 export class CallsBySolver {
   private readonly unnamed: RunCalls;
@@ -28,11 +28,10 @@ export class CallsBySolver {
     return pending;
   }
 
-  /** Returns the feed for calls that have a key, or have a label. */
-  keyedOf(solver: string | undefined, label: string | undefined, isKeyed: boolean): RunCalls {
-    const name = label === undefined ? solver : JSON.stringify([solver, label, isKeyed]);
-    if (!this.keyed.has(name)) this.keyed.set(name, this.create(solver, true));
-    return this.keyed.get(name) as RunCalls;
+  /** Returns the feed for calls that have a key. */
+  keyedOf(solver: string | undefined): RunCalls {
+    if (!this.keyed.has(solver)) this.keyed.set(solver, this.create(solver, true));
+    return this.keyed.get(solver) as RunCalls;
   }
 
   of(solver: string | undefined): RunCalls {

@@ -54,7 +54,7 @@ export class RunCalls {
   }
 
   add(value: unknown, call: Call): void {
-    if (this.count === 0) this.open(call.label);
+    if (this.count === 0) this.open();
     const index = this.count++;
     const { signal, timeout, transfer } = call;
     this.sink.expect(index, signal ? this.signals.watch(call, signal, index) : call);
@@ -86,19 +86,18 @@ export class RunCalls {
     this.dispatcher.apply({ type: 'feed-cancelled', feed: this.feed, reason, at: this.now() });
   }
 
-  private open(label: string | undefined): void {
+  private open(): void {
     const { reuse } = this;
     this.dispatcher.open(
       {
         id: this.feed,
         solver: this.solver,
         queue: makeQueue({ ranked: false, ordered: false, keyRules: this.keyRules }, this.dispatcher.state),
-        label,
-        adopt:
+        onQueued:
           reuse &&
           ((task) => {
             reuse.handed(task.value);
-            return void reuse.queued(task);
+            reuse.queued(task);
           }),
         maxUnsettled: 0,
         resultCapacity: Number.POSITIVE_INFINITY,

@@ -5,18 +5,9 @@ import type { EarlyEnd } from '../../quorum/early-end.js';
 import type { Consumer, InContext } from '../../results/result-sink.js';
 import type { Ending, FeedHandle, PoolCore } from '../pool-types.js';
 
-/** The part of a pool that a run uses. */
-export type RunCore = Pick<
-  PoolCore,
-  'phase' | 'quorum$' | 'changed$' | 'status' | 'pause' | 'resume' | 'close' | 'terminate'
-> &
-  // Optional: a run on other hosts cannot be observed from here, and its queued tasks are not this process's alone to
-  // give up.
-  Partial<Pick<PoolCore, 'measure' | 'observe' | 'giveUp' | 'logs$' | 'unconsumed'>>;
-
 /** A run that has started: its pool and its one stream of tasks. */
 export interface StartedRun {
-  readonly core: RunCore;
+  readonly core: PoolCore;
   readonly handle: Pick<FeedHandle, 'abandon'>;
 }
 
@@ -24,7 +15,7 @@ export interface StartedRun {
 export type StartRun = (
   consumer: Consumer<unknown>,
   inContext: InContext,
-  started: (core: RunCore) => void,
+  started: (core: PoolCore) => void,
   ended: (ending: Ending) => void,
 ) => StartedRun;
 
@@ -80,8 +71,8 @@ export class MissionRun {
     this.soleSubscriber = isAlone ? first.subscriber : undefined;
   }
 
-  start(begin: StartRun, started: (core: RunCore) => void): void {
-    let core: RunCore | undefined;
+  start(begin: StartRun, started: (core: PoolCore) => void): void {
+    let core: PoolCore | undefined;
     const { subscribers } = this;
     const consumer: Consumer<unknown> = {
       get closed() {
@@ -97,7 +88,7 @@ export class MissionRun {
         core = made;
         started(made);
       },
-      (ending) => this.ended(core as RunCore, ending),
+      (ending) => this.ended(core as PoolCore, ending),
     );
     this.startedRun = run;
     for (const work of this.deferred.splice(0)) work(run);
@@ -116,7 +107,7 @@ export class MissionRun {
   }
 
   giveUp(early: EarlyEnd): void {
-    this.whenStarted(({ core }) => (core.giveUp ? core.giveUp(early) : core.close(() => undefined, early)));
+    this.whenStarted(({ core }) => core.giveUp(early));
   }
 
   terminate(reason: unknown, done: () => void, atOnce: boolean): void {
@@ -138,7 +129,7 @@ export class MissionRun {
     for (const { subscriber, inContext } of this.subscribers) inContext(() => subscriber.next(value));
   }
 
-  private ended(core: RunCore, ending: Ending): void {
+  private ended(core: PoolCore, ending: Ending): void {
     if (this.hasEnded) return;
     if (ending && !ending.isOrderly) core.terminate(ending.error, true, () => this.finish(ending));
     else core.close((teardownError) => this.finish(teardownError ?? ending));

@@ -3,11 +3,11 @@ import type { LogLine } from '../../base/contract/log-line.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
+import type { PoolCore } from '../pool-types.js';
 import { statusStream } from '../status/status-stream.js';
 import { withText } from '../status/status-text.js';
 import { INITIAL_STATUS } from '../status/status-totals.js';
 import { inOwnContext } from '../subscriber-context.js';
-import type { RunCore } from './mission-run.js';
 
 /** What a mission keeps from run to run: its status, its quorum, its observers, and whether it is paused. */
 export class MissionState {
@@ -16,7 +16,7 @@ export class MissionState {
   readonly logs$: Observable<LogLine>;
   private readonly paused$ = new BehaviorSubject(false);
   /** The pool of the latest run. */
-  private readonly core$ = new BehaviorSubject<RunCore | undefined>(undefined);
+  private readonly core$ = new BehaviorSubject<PoolCore | undefined>(undefined);
   private readonly observers = new Map<Observer, (() => void) | undefined>();
 
   constructor() {
@@ -33,7 +33,7 @@ export class MissionState {
 
   /** Observes the active run and all later ones. Returns the function that stops this. */
   observe(observer: Observer): () => void {
-    this.observers.set(observer, this.core$.value?.observe?.(observer));
+    this.observers.set(observer, this.core$.value?.observe(observer));
     return () => {
       this.observers.get(observer)?.();
       this.observers.delete(observer);
@@ -46,8 +46,8 @@ export class MissionState {
   }
 
   /** Applies the state to the pool of a new run, and shows that pool from now on. */
-  attach(core: RunCore): void {
-    for (const observer of this.observers.keys()) this.observers.set(observer, core.observe?.(observer));
+  attach(core: PoolCore): void {
+    for (const observer of this.observers.keys()) this.observers.set(observer, core.observe(observer));
     if (this.paused$.value) core.pause();
     this.core$.next(core);
   }

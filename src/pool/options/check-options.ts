@@ -1,7 +1,6 @@
 import { optionHint } from '#option-hints';
 import type {
   OpenPoolOptions,
-  PoolOptions,
   SolveOptions,
   TaskOptions,
   WorkerPoolOptions,
@@ -37,11 +36,6 @@ export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
  * @param defaults - `size`: the default number of workers
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
-export function checkPoolOptions(options: PoolOptions | undefined, defaults: { size: number }): CheckedPoolOptions {
-  return checkAll(options, poolRules(defaults), optionHint);
-}
-
-/** Checks the options of `openPool`: those of a pool, and how many calls may wait. Works like `checkPoolOptions`. */
 export function checkOpenPoolOptions(
   options: OpenPoolOptions | undefined,
   defaults: { size: number },
@@ -121,7 +115,7 @@ export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOption
  * Checks the options of `workerPool`, including that scheduler and worker are present. The kind of the scheduler is
  * checked later, when its source is made.
  *
- * @param defaults - as in `checkPoolOptions`
+ * @param defaults - as in `checkOpenPoolOptions`
  * @param allowedProtocols - as in `checkWorker`
  * @throws OptionError: an option is missing, unknown or invalid; the first one found
  */

@@ -4,7 +4,7 @@ import { solveRules, taskRules } from './solve-option-rules.js';
 
 /** The rules of each group of functions. */
 const groups = (): Record<string, object> => ({
-  'openPool, workerPool, solveWith(worker) and serveWorkers': poolRules({ size: 1 }),
+  'openPool, workerPool and solveWith(worker)': poolRules({ size: 1 }),
   openPool: callRules(),
   'solve, outcomes, iterate, transform, solveWith and workerPool': solveRules(),
   run: taskRules(),

@@ -88,8 +88,6 @@ const timeLimit =
   (given, option) =>
     typeof given === 'function' ? (task: T) => or(milliseconds)(given(task), option) : milliseconds(given, option);
 
-export const label: Rule<string> = need('a label, such as "gpu"', (given) => typeof given === 'string' && given);
-
 /**
  * Refuses options that are valid alone but not together.
  *
@@ -144,7 +142,6 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   rerun: or(oneOf<Rerun>('skip', 'repeat', 'fail'), 'skip'),
   journal: or(need('a journal, such as fileJournal(path)', (given: { follow?: unknown } | null) => given?.follow)),
   id: or(callable()),
-  on: or(label),
   onProgress: or(callable()),
   onDropped: or(callable()),
   onInterrupted: or(callable()),
@@ -183,6 +180,5 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   priority: or(need('a finite number', Number.isFinite)),
   delay: or(nonNegativeMs),
   maxAttempts: or(whole(1)),
-  on: or(label),
   onProgress: or(callable()),
 });

@@ -29,8 +29,7 @@ export function statusText(status: PoolStatus): string {
     rate > 0 && phase === 'running' && `${Number(rate.toPrecision(3))}/s`,
     !isComplete && etaMs !== undefined && `${timeLeft(etaMs)} left`,
     lostWorkers > 0 && `${lostWorkers} ${lostWorkers === 1 ? 'worker' : 'workers'} lost`,
-    present > 0 &&
-      `${present} ${workers[0]?.host ? 'host' : 'worker'}${present === 1 ? '' : 's'} ${share(utilization, 1)} busy`,
+    present > 0 && `${present} worker${present === 1 ? '' : 's'} ${share(utilization, 1)} busy`,
   ];
   return pieces.filter(Boolean).join(', ');
 }

@@ -40,11 +40,11 @@ export class ThroughputMeter {
     return withText({ ...status, rate, etaMs, workers, utilization: utilizationOf(workers) });
   }
 
-  private share({ id, state, busyMs, host }: Omit<WorkerStatus, 'busyShare'>, base: Sample, elapsedMs: number): number {
+  private share({ id, state, busyMs }: Omit<WorkerStatus, 'busyShare'>, base: Sample, elapsedMs: number): number {
     const ranMs = busyMs - (base.busyMs.get(id) ?? 0);
     // The worker runs a task that takes longer than the measured time.
     if (ranMs === 0 && state === 'busy') return 1;
-    return elapsedMs > 0 ? Math.min(ranMs / (elapsedMs * (host?.slots ?? this.concurrency)), 1) : 0;
+    return elapsedMs > 0 ? Math.min(ranMs / (elapsedMs * this.concurrency), 1) : 0;
   }
 
   /** Returns the latest sample that is old enough and has enough settled tasks since; otherwise the oldest one. */

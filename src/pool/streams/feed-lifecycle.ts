@@ -172,7 +172,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
       this.stopListening = onAbort(request.signal, (reason) => this.abort(reason));
     const { sourceOptions, dispatcher } = this.pool;
     request.kept?.join(dispatcher, this.id);
-    const reuse = sourceOptions.checkClones && !request.adopt ? new ReuseWatch() : undefined;
+    const reuse = sourceOptions.checkClones ? new ReuseWatch() : undefined;
     const source = this.cancelReason
       ? NO_SOURCE
       : request.open(new FeedIntake(this, reuse), { ...sourceOptions, stage: this });
@@ -406,7 +406,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
         queue: makeQueue(request.queue, pool.dispatcher.state),
         maxUnsettled: Math.min(slots + queueLimit, pool.maxUnsettled),
         growsWithSlots: isLossy,
-        adopt: reuse ? (task) => void reuse.queued(task) : request.adopt,
+        onQueued: reuse && ((task) => reuse.queued(task)),
         byteLimit: byteLimitOf(pool, source, request.queue),
         resultCapacity,
         resultBytes: request.resultBytes,
@@ -416,7 +416,6 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
         rerun,
         ordered: request.queue.ordered,
         hasTimeouts: timeout !== undefined || request.marksTimeouts === true,
-        label: request.label,
       },
       new OutcomeRelay(this, source, request, sink),
     );

@@ -108,7 +108,6 @@ export function streamFrom<T, R>(
       maxAttempts,
       timeout: typeof timeout === 'number' ? timeout : undefined,
       marksTimeouts: timeoutOf !== undefined,
-      label: options.on,
       progress: onProgress && ((value, task) => inContext(() => onProgress(value, task as T))),
       rerun: consumer.wanted === 'outcomes' || takesOneResult ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),

@@ -21,10 +21,9 @@ export interface KeptStream {
   readonly scheduler: unknown;
   readonly open: OpenSource<unknown>;
   readonly options: CheckedSolveOptions<unknown, unknown>;
-  /** The options of its pool. Without `worker`, the workers are on the hosts with this name. */
+  /** The options of its pool. */
   readonly crew: {
-    readonly worker?: CheckedWorker;
-    readonly name?: string;
+    readonly worker: CheckedWorker;
     readonly serializer?: Serializer | undefined;
   };
 }

@@ -205,7 +205,7 @@ describe('without the packages that an optional part needs', () => {
   test('rearguard queue prints that line, and rearguard run works', async () => {
     const failure = await fail('npx', '--no-install', 'rearguard', 'queue', 'status', 'a');
     expect(await run('npx', '--no-install', 'rearguard', '--version')).toMatch(/^\d+\.\d+\.\d+/);
-    expect(failure).toEqual({ code: 2, stdout: '', stderr: `rearguard queue: ${OPTIONAL[1].join(' ')}\n` });
+    expect(failure).toEqual({ code: 1, stdout: '', stderr: `rearguard queue: ${OPTIONAL[1].join(' ')}\n` });
     writeFileSync(join(home, 'tasks.ndjson'), '3\n4\n');
     const args = ['run', 'solve.worker.mjs', 'tasks.ndjson', '--ordered', '--report', 'run.html'];
     expect(await run('npx', '--no-install', 'rearguard', ...args)).toBe('9\n16');

@@ -2,7 +2,6 @@ import { ABANDONED, type PlanState } from '../../../src/dispatch/plan/model/plan
 import type { Books } from './books.js';
 import { must } from './broken.js';
 import { tasksOf } from './copy-plan.js';
-import type { TaskScript } from './script.js';
 
 /** A task held by a worker that is about to be lost, and what the loss should cost it. */
 interface Expected {
@@ -23,7 +22,6 @@ export function blameFor(
   worker: number,
   running: readonly number[] | undefined,
   forced: boolean,
-  charged: readonly number[],
 ): Expected[] {
   const ledger = state.workers.get(worker);
   const expected: Expected[] = [];
@@ -33,22 +31,13 @@ export function blameFor(
     const isBlamed = !forced && (running ? running.includes(lease) : ledger.unanswered === 1);
     const isMoved = entry.moved !== undefined;
     const pays = isBlamed || isMoved;
-    const attempts = entry.attempts + Number(pays || charged.includes(lease));
-    const losses = entry.losses + Number(pays || charged.includes(lease));
+    const attempts = entry.attempts + Number(pays);
+    const losses = entry.losses + Number(pays);
     const maxAttempts = state.feeds.get(entry.feed)?.maxAttempts ?? 0;
     const suspect = entry.suspect || pays || (running === undefined && !forced);
     expected.push({ task: entry.id, attempts, losses, suspect, last: isMoved || (pays && losses >= maxAttempts) });
   });
   return expected;
-}
-
-/** Returns the leases of a worker that lose an attempt with it, and become no suspects. */
-export function chargedOf({ workers, feeds }: PlanState, worker: number): number[] {
-  const { openLeases = [], firstOpenLease = 0, unanswered = 0 } = workers.get(worker) ?? {};
-  return openLeases.flatMap((task, at) => {
-    if (typeof task !== 'object' || !(task.value as TaskScript).isTiny || unanswered === 1) return [];
-    return task.losses + 2 < (feeds.get(task.feed)?.maxAttempts ?? 0) ? [firstOpenLease + at] : [];
-  });
 }
 
 /** Checks that a loss has cost each task what it should, and had no other effect. */

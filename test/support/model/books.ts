@@ -7,10 +7,6 @@ import type { TaskScript } from './script.js';
 
 export type Fate = 'done' | 'failed' | 'cancelled';
 
-/** Returns the failed attempts of a task that its feed has seen. One that was lost with a whole batch has no record in its history. */
-export const countedAttempts = ({ attempts, value }: Task): number =>
-  attempts - Number((value as TaskScript).isInherited === true);
-
 /** Records what the commands so far amount to, apart from the ledger, so that the two can be compared. Indexed by task id. */
 export class Books {
   readonly fates: (Fate | undefined)[];
@@ -72,7 +68,7 @@ export class Books {
           () => command.task.id,
         );
         must(
-          command.task.history?.length === command.task.attempts || (command.task.value as TaskScript).isTiny === true,
+          command.task.history?.length === command.task.attempts,
           'a failed task knows all its attempts',
           () => command.task.id,
         );
@@ -174,9 +170,7 @@ export class Books {
     this.fates[task.id] = fate;
     if (this.begun[task.id])
       this.repeats[feed] =
-        (this.repeats[feed] ?? 0) +
-        countedAttempts(task) -
-        Number(fate === 'failed' && !this.doubted.includes(task.id));
+        (this.repeats[feed] ?? 0) + task.attempts - Number(fate === 'failed' && !this.doubted.includes(task.id));
     this.scripts[task.id] = task.value as TaskScript;
   }
 }

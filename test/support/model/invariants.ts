@@ -12,7 +12,6 @@ import { resultRoomBehindHead } from '../../../src/dispatch/plan/model/result-ro
 import { nextReadyTask } from '../../../src/dispatch/plan/rules/ready-tasks.js';
 import { must } from './broken.js';
 import { tasksIn, tasksOf } from './copy-plan.js';
-import type { TaskScript } from './script.js';
 
 /** Checks everything that must hold of the ledger after every event. */
 export function checkPlan(state: PlanState): void {
@@ -83,11 +82,10 @@ const tasksOfFeed = ({ queue, waitingRetry }: Feed): Task[] => {
   return [...lane, ...waiting, ...waitingRetry];
 };
 
-function checkAttempts({ id, attempts, losses, value, history = [] }: Task): void {
-  const charged = (value as TaskScript).isTiny ? attempts - history.length : 0;
+function checkAttempts({ id, attempts, losses, history = [] }: Task): void {
   const lost = history.filter(({ error }) => error instanceof WorkerLostError).length;
   must(
-    attempts === history.length + charged && losses === lost + charged,
+    attempts === history.length && losses === lost,
     'attempts are errors, time-outs and losses, and all are remembered',
     () => ({ id, attempts, losses, remembered: history.length, lost }),
   );

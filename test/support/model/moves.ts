@@ -21,7 +21,7 @@ export type Move =
     }
   | { readonly type: 'task-cancelled'; readonly feed: number; readonly index: number }
   | {
-      readonly type: 'worker-boots' | 'frame-reaches' | 'worker-flushes' | 'main-hears' | 'labels-change';
+      readonly type: 'worker-boots' | 'frame-reaches' | 'worker-flushes' | 'main-hears';
       readonly worker: number;
     }
   /** `lease` is undefined if running tasks cannot be observed: everything that the worker holds is then due at the same time. */
@@ -57,7 +57,6 @@ const KINDS: Record<Kind, true> = {
   'source-ends': true,
   'consumer-takes': true,
   'consumer-hears': true,
-  'labels-change': true,
   'feed-drains': true,
   'feed-cancelled': true,
   'task-cancelled': true,
@@ -165,13 +164,12 @@ export function mishaps(world: World): Move[] {
 /** What can happen to a worker, as far as the budget allows. */
 function trouble(world: World, worker: WorkerModel): Move[] {
   const { id, member, overdue } = worker;
-  const { timeouts, forced, recycles, leaves, relabels } = world.budget;
+  const { timeouts, forced, recycles, leaves } = world.budget;
   const moves: Move[] = [];
   if (timeouts > 0) moves.push(...timeIsUp(world, worker, 'possible'));
   if (forced > 0 && world.dueOf(id, abandonedBy(world, id)).unresponsive.length > 0)
     moves.push({ type: 'worker-is-stuck', worker: id });
   if (world.crew.stopping || !world.crew.isSteady(worker)) return moves;
-  if (relabels > 0) moves.push({ type: 'labels-change', worker: id });
   if (recycles > 0) moves.push({ type: 'has-served', worker: id });
   if (leaves > 0 && member === 'idle' && !overdue) moves.push({ type: 'idles-too-long', worker: id });
   return moves;
@@ -216,10 +214,6 @@ export function make(world: World, move: Move): void {
       break;
     case 'consumer-hears':
       world.tell(move.feed, -1);
-      break;
-    case 'labels-change':
-      world.budget.relabels--;
-      world.dispatch({ type: 'worker-relabelled', worker: move.worker, labels: ['other'] });
       break;
     case 'feed-drains':
       world.drain(move.feed);

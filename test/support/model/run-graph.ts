@@ -1,7 +1,7 @@
 import type { KeyAndPriority, Task } from '../../../src/base/contract/task.js';
 import { NO_KEY } from '../../../src/base/task-marks.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
-import { checkPoolOptions } from '../../../src/pool/options/check-options.js';
+import { checkOpenPoolOptions } from '../../../src/pool/options/check-options.js';
 import { keyRulesOf } from '../../../src/pool/options/key-option-rules.js';
 import type { Ending, PoolCore } from '../../../src/pool/pool-types.js';
 import { createPool } from '../../../src/pool/topology.js';
@@ -82,7 +82,7 @@ export async function runGraph(plan: GraphPlan, random: Random): Promise<GraphRe
       if (frame.type === 'tasks') for (const node of frame.values as Node[]) handedOut.add(node.name);
     },
   });
-  const options = checkPoolOptions(
+  const options = checkOpenPoolOptions(
     { size, recycle, grace, idleTimeout: 10, stopTimeout: 50, concurrency, batch, queueCapacity },
     { size: size.max },
   );

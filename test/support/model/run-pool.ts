@@ -2,7 +2,7 @@ import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
 import type { MemberState } from '../../../src/base/contract/quorum.js';
 import type { TaskContext } from '../../../src/base/contract/solver.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
-import { checkPoolOptions } from '../../../src/pool/options/check-options.js';
+import { checkOpenPoolOptions } from '../../../src/pool/options/check-options.js';
 import type { Ending, FeedHandle, PoolCore } from '../../../src/pool/pool-types.js';
 import { createPool } from '../../../src/pool/topology.js';
 import type { ResultSink, SinkEvents } from '../../../src/results/result-sink.js';
@@ -130,7 +130,7 @@ export async function runPool(plan: PoolPlan, random: Random): Promise<PoolRecor
   const now = () => clock.now();
   const solve = solver((id) => links.kill(id));
   const links: Jitter = jitterLinks({ module: { solve, hooks: {} }, concurrency, random, now, losses, running });
-  const options = checkPoolOptions(
+  const options = checkOpenPoolOptions(
     { size, idleTimeout, recycle, grace, stopTimeout: 50, concurrency, batch, queueCapacity },
     { size: size.max },
   );

@@ -22,10 +22,6 @@ export interface TaskScript {
   readonly results: number | undefined;
   /** Its key and priority, if its feed has `keyRules`. */
   readonly marks?: Partial<Marks>;
-  /** In a batch, it loses an attempt with its worker and becomes no suspect, as on a lost host. */
-  readonly isTiny?: boolean;
-  /** An earlier controller has made an attempt, which failed. */
-  readonly isInherited?: boolean;
 }
 
 /** One stream of tasks. */
@@ -100,8 +96,6 @@ export interface WorldScript {
   readonly taskMs: number;
   /** Milliseconds that it takes to send a batch. */
   readonly sendMs: number;
-  /** How often a worker may get other labels. */
-  readonly relabels: number;
   /** How often a gate may hold all tasks back. It is removed at some time. */
   readonly gates: number;
 }
@@ -157,7 +151,6 @@ export const world = (feeds: readonly FeedScript[], more: Partial<WorldScript> =
   echoes: 0,
   taskMs: 10,
   sendMs: 0,
-  relabels: 0,
   gates: 0,
   ...more,
 });

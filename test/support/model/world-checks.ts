@@ -1,6 +1,5 @@
 import { ABANDONED } from '../../../src/dispatch/plan/model/plan-state.js';
 import { hasReadyFeed } from '../../../src/dispatch/plan/rules/ready-tasks.js';
-import { countedAttempts } from './books.js';
 import { must } from './broken.js';
 import { tasksOf } from './copy-plan.js';
 import { leasesOf, unbegun } from './worker-model.js';
@@ -72,7 +71,7 @@ function checkNobodyWaits({ plan, workers, script: { concurrency } }: World): vo
 /** Checks that every failed attempt is counted as retried, except the last attempt of a failed task. */
 function checkRetried({ plan, books }: World): void {
   const repeats = books.repeats.slice();
-  for (const task of tasksOf(plan)) repeats[task.feed] = (repeats[task.feed] ?? 0) + countedAttempts(task);
+  for (const task of tasksOf(plan)) repeats[task.feed] = (repeats[task.feed] ?? 0) + task.attempts;
   let over = repeats.reduce((sum, count) => sum + (count ?? 0), 0);
   for (const { id, retried } of plan.feeds.values()) {
     must(retried === (repeats[id] ?? 0), 'repeated attempts are counted', () => ({ id, retried, repeats }));

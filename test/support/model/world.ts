@@ -1,5 +1,5 @@
 import type { Member } from '../../../src/base/contract/quorum.js';
-import type { Inherited, LeaseId, Task } from '../../../src/base/contract/task.js';
+import type { LeaseId, Task } from '../../../src/base/contract/task.js';
 import { NO_KEY } from '../../../src/base/task-marks.js';
 import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import type {
@@ -19,7 +19,7 @@ import { scanTimeouts, type TimeoutScanResult, timedWorkers } from '../../../src
 import { quorumOf } from '../../../src/quorum/quorum-members.js';
 import { type RunProgress, type Verdict, verdict } from '../../../src/quorum/termination.js';
 import { checkAnswers } from './answers.js';
-import { blameFor, chargedOf, checkBlame } from './blame.js';
+import { blameFor, checkBlame } from './blame.js';
 import { Books } from './books.js';
 import { must } from './broken.js';
 import { copyPlan, hasKeys, tasksOf } from './copy-plan.js';
@@ -52,7 +52,6 @@ export type Budget = Pick<
   | 'moments'
   | 'newRates'
   | 'outages'
-  | 'relabels'
   | 'gates'
 >;
 
@@ -95,7 +94,6 @@ export class World implements CrewModelEvents {
       moments,
       newRates,
       outages,
-      relabels,
       gates,
       workers,
       atFirst,
@@ -122,7 +120,6 @@ export class World implements CrewModelEvents {
           moments,
           newRates,
           outages,
-          relabels,
           gates,
         };
     this.crew = new CrewModel({ min: atFirst, max: workers }, running === 'known', this, from?.crew);
@@ -194,7 +191,6 @@ export class World implements CrewModelEvents {
         hasTimeouts: hasTimeouts,
         rerun,
         ordered,
-        adopt: inheritance,
       },
     });
   }
@@ -323,12 +319,10 @@ export class World implements CrewModelEvents {
     this.dispatch({ type: 'worker-retiring', worker: worker.id });
   }
 
-  lost(worker: WorkerModel, { running: seen, atStart, forced }: LossModel): void {
-    const charged = forced ? [] : chargedOf(this.plan, worker.id);
-    const running = seen?.filter((lease) => !charged.includes(lease));
-    const blame = blameFor(this.plan, worker.id, running, forced, charged);
+  lost(worker: WorkerModel, { running, atStart, forced }: LossModel): void {
+    const blame = blameFor(this.plan, worker.id, running, forced);
     const loss = { reason: 'was lost', exitCode: undefined, cause: undefined, atStart, forced };
-    this.dispatch({ type: 'worker-lost', worker: worker.id, running, charged, loss, at: 0 });
+    this.dispatch({ type: 'worker-lost', worker: worker.id, running, loss, at: 0 });
     checkBlame(this.plan, this.books, blame);
   }
 
@@ -601,7 +595,4 @@ export class World implements CrewModelEvents {
 }
 
 const FAILED = new Error('failed as told');
-const INHERITED: Inherited = { attempts: 1, history: [{ attempt: 1, error: FAILED, workerId: 0, ranMs: 0 }] };
-const inheritance = ({ value }: Task): Inherited | undefined =>
-  (value as TaskScript).isInherited ? INHERITED : undefined;
 const TIMED_OUT = new Error('ran longer than it may');

@@ -88,17 +88,6 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
     world([feed([task('a'), b, c])], { sendMs: 3, rate: { limit: 2, perMs: 10 } }),
     100,
   ],
-  ['a worker gets other labels', world([feed([parent, b])], { relabels: 1 }), 100],
-  [
-    'a host is lost with a batch of tiny tasks',
-    world([feed([task('a', { isTiny: true }), task('b', { isTiny: true })])], { workers: 1, batch: 2, losses: 2 }),
-    100,
-  ],
-  [
-    'a task has had an attempt under another controller',
-    world([feed([task('a', { isInherited: true, failures: 2, allowed: 3 }), b])]),
-    100,
-  ],
   ['a gate holds all tasks back for a while', world([feed([parent, b], { mayCancel: true })], { gates: 1 }), 100],
   ['a task is tried again', world([feed([parent, task('b', failsOnce), c])]), 780],
   ['a parent is tried again', world([feed([{ ...parent, ...failsOnce }, b])], { losses: 1 }), 3300],

@@ -29,7 +29,6 @@ it.each<[string, Record<string, TaskOptions>, string]>([
     'a++++@0 c@5 b@6',
   ],
   ['a retry is not delayed again', { 'a!': { delay: 2000, retry: { attempts: 2 } } }, 'a!@2 a!@3'],
-  ['one machine ignores labels', { a: { on: 'gpu' }, b: { on: 'gpu' }, c: {} }, 'a@0 b@1 c@2'],
 ])('%s', async (_name, calls, expected) => {
   const { pool, begun } = await open({ size: 1 });
   await finish(...Object.entries(calls).map(([task, options]) => pool.run(task, options)), pool.close());
@@ -40,7 +39,7 @@ it.each<[string, Record<string, TaskOptions>, string]>([
 it('urgent calls leave a stream its share', async () => {
   const { pool, begun } = await open({ size: 1 });
   const calls = [...'abcdefgh'].map((task) => pool.run(task, { priority: 99 }));
-  await finish(...calls, pool.run('k', { key: 1 }), pool.map(['x', 'y'], { on: 'gpu' }));
+  await finish(...calls, pool.run('k', { key: 1 }), pool.map(['x', 'y']));
   expect(begun()).toMatch(/y.*h.*k/);
   await finish(pool.close());
 });

@@ -4,17 +4,19 @@ import { Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
 import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
+import { checkAll } from '../../../src/platform/option-rules.js';
 import {
   checkOutcomesOptions,
-  checkPoolOptions,
   checkSolveOptions,
   checkTaskOptions,
   checkWorkerPoolOptions,
 } from '../../../src/pool/options/check-options.js';
+import { optionHint } from '../../../src/pool/options/option-hints.js';
+import { poolRules } from '../../../src/pool/options/pool-option-rules.js';
 import { runs } from '../../support/property-runs.js';
 
 const defaults = { size: 4 };
-const pool = (options: unknown) => checkPoolOptions(options as never, defaults);
+const pool = (options: unknown) => checkAll(options, poolRules(defaults), optionHint);
 const solve = (options: unknown) => checkSolveOptions(options as never);
 const outcomes = (options: unknown) => checkOutcomesOptions(options as never);
 const mission = (options: unknown) => checkWorkerPoolOptions(options as never, defaults, ['file:', 'data:']);
@@ -98,7 +100,6 @@ const SOLVE_DEFAULTS = {
   rerun: 'skip',
   journal: undefined,
   id: undefined,
-  on: undefined,
   onProgress: undefined,
   onDropped: undefined,
   onInterrupted: undefined,
@@ -194,7 +195,6 @@ describe('good options', () => {
       rerun: 'fail',
       journal: { name: '', follow() {} },
       id: () => 'a',
-      on: 'gpu',
       onProgress: () => undefined,
       onDropped: () => undefined,
       onInterrupted: () => undefined,

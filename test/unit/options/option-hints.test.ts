@@ -7,7 +7,7 @@ const worker = inlineWorker((n: number) => n);
 const pool = openPool(worker, { size: 1 });
 afterAll(() => pool.close());
 
-const POOLS = 'openPool, workerPool, solveWith(worker) and serveWorkers';
+const POOLS = 'openPool, workerPool and solveWith(worker)';
 const STREAMS = 'solve, outcomes, iterate, transform, solveWith and workerPool';
 const as = (options: object): never => options as never;
 

@@ -17,7 +17,7 @@ it.each([
   ['a function without a name', ['async file:///app/a%20b.mjs?v=1:3:4'], '/app/a b.mjs:3:4'],
   ['CommonJS, with brackets in the path', ['Object.solve [as a] (/app (old)/a.cjs:3:4)'], '/app (old)/a.cjs:3:4'],
   ['the same without a name', ['/app (old)/a.cjs:3:4'], '/app (old)/a.cjs:3:4'],
-  ['a host with Windows', ['solve (C:\\app\\a.cjs:3:4)'], 'C:\\app\\a.cjs:3:4'],
+  ['a Windows path', ['solve (C:\\app\\a.cjs:3:4)'], 'C:\\app\\a.cjs:3:4'],
   ['the working directory', [`${pathToFileURL('lib/a.mjs')}:3:4`], `${join('lib', 'a.mjs')}:3:4`],
   ['the caller of Node', ['JSON.parse (<anonymous>)', 'open (node:fs:1:2)', '/app/a.js:3:4'], '/app/a.js:3:4'],
   ['the caller of eval', ['eval (eval at f (/app/a.js:1:1), <anonymous>:1:1)', 'f (/app/a.js:3:4)'], '/app/a.js:3:4'],

@@ -14,8 +14,7 @@ export function receiptHooks(options: Options, takenBefore: WeakSet<object>): Op
   if (!onOutcome) return { ...options, processResult: process };
   return {
     ...options,
-    processResult:
-      process && ((given, task, ...host) => ((given as Receipt).wasTaken ? given : process(given, task, ...host))),
+    processResult: process && ((given, task) => ((given as Receipt).wasTaken ? given : process(given, task))),
     deadLetters: deadLetters && { next: (letter) => takenBefore.has(letter.error) || deadLetters.next(letter) },
     onOutcome(outcome) {
       const receipt = outcome.status === 'done' && outcome.value;

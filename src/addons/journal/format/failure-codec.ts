@@ -24,7 +24,6 @@ export interface FailureAttempt extends Omit<Failure, 'task' | 'history' | 'atte
   readonly attempt: number;
   readonly workerId: number;
   readonly ranMs: number;
-  readonly host?: string;
   readonly logs: FailedAttempt['logs'];
 }
 
@@ -49,12 +48,11 @@ function encodeTaskError(error: Error): ErrorFields {
 
 /** Converts a failed task and its attempts into a form that can be sent. */
 export function encodeFailure(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[]): Failure {
-  const attempt = ({ error, attempt, workerId, ranMs, logs, host }: FailedAttempt): FailureAttempt => ({
+  const attempt = ({ error, attempt, workerId, ranMs, logs }: FailedAttempt): FailureAttempt => ({
     attempt,
     workerId,
     ranMs,
     logs,
-    ...(host && { host }),
     ...encodeTaskError(error),
   });
   return { task, attempts: last.attempt, ...encodeTaskError(last.error), history: history.map(attempt) };
@@ -79,7 +77,6 @@ export function decodeFailure({ task, history, ...last }: Failure): readonly Fai
     workerId: each.workerId,
     ranMs: each.ranMs,
     ...(each.logs && { logs: each.logs }),
-    ...(each.host && { host: each.host }),
     error: decodeTaskError(i === history.length - 1 ? last : each, task, each.attempt),
   }));
 }

@@ -21,12 +21,12 @@ const RANDOM = /[A-Z].*[A-Z\d]|\d.*[A-Z]|^(?=.*\d)(?=.*[a-f])[\da-f]+$/;
  */
 export function jobOf({ crew, options }: KeptStream, text: string, path: string, real: string): Job {
   const { worker } = crew;
-  const url = worker?.kind === 'url' ? worker.url : undefined;
+  const url = worker.kind === 'url' ? worker.url : undefined;
   const rest = { solver: options.solver, text, sample: crew.serializer && toText(sampleOf(crew.serializer, 'pool')) };
   if (url?.protocol === 'file:')
     return { ...fileOf(fileURLToPath(url), dirname(resolve(path)), dirname(real)), ...rest };
   // Nothing tells a function that was mended from another one.
-  let name = worker ? 'a function' : `the hosts of ${JSON.stringify(crew.name)}`;
+  let name = 'a function';
   if (url) name = `the code ${createHash('sha256').update(url.href).digest('hex').slice(0, 8)}`;
   return { worker: name, aliases: [name], ...rest };
 }

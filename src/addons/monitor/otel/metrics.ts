@@ -1,13 +1,9 @@
 import type { Meter, ObservableResult } from '@opentelemetry/api';
 import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { PoolStatus, SolverStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
+import type { PoolStatus, SolverStatus } from '../../../base/contract/pool-status.js';
 import type { FeedId, Task } from '../../../base/contract/task.js';
 
 const SECOND_MS = 1000;
-
-/** The workers of a host that is gone have gone with it. */
-const statesOf = ({ state, host }: WorkerStatus): string[] =>
-  host?.workers.map((worker) => (state === 'lost' || state === 'stopped' ? state : worker.state)) ?? [state];
 
 /** Returns an observer that records counts and durations of a pool. `stop` removes its callbacks from the meter. */
 export function meters(meter: Meter, pool: string, status: () => PoolStatus): { observer: Observer; stop(): void } {
@@ -58,7 +54,7 @@ export function meters(meter: Meter, pool: string, status: () => PoolStatus): { 
     description: 'Workers, by rearguard.worker.state.',
   });
   const reportWorkers = (result: ObservableResult): void => {
-    const states = status().workers.flatMap(statesOf);
+    const states = status().workers.map(({ state }) => state);
     for (const state of new Set(states)) {
       result.observe(states.filter((each) => each === state).length, {
         ...attributes,

@@ -69,18 +69,18 @@ export class Spans implements Observer {
     return tasks.map((task) => this.open.get(task)?.carrier);
   }
 
-  done(_worker: number, tasks: readonly Task[], _times?: unknown, _at?: number, host?: string): void {
-    for (const task of tasks) this.settled(task, host);
+  done(_worker: number, tasks: readonly Task[]): void {
+    for (const task of tasks) this.settled(task);
   }
 
-  failed(task: Task, { error, host }: FailedAttempt): void {
+  failed(task: Task, { error }: FailedAttempt): void {
     this.fail(task, error);
-    this.settled(task, host);
+    this.settled(task);
   }
 
-  retried(task: Task, { error, host }: FailedAttempt): void {
+  retried(task: Task, { error }: FailedAttempt): void {
     this.fail(task, error);
-    this.end(task, host);
+    this.end(task);
   }
 
   cancelled(tasks: readonly Task[]): void {
@@ -119,15 +119,14 @@ export class Spans implements Observer {
     span?.setAttribute('error.type', error.name);
   }
 
-  private settled(task: Task, host?: string): void {
-    this.end(task, host);
+  private settled(task: Task): void {
+    this.end(task);
     this.calls.delete(keyOf(task));
   }
 
-  private end(task: Task, host?: string): void {
+  private end(task: Task): void {
     const open = this.open.get(task);
     this.open.delete(task);
-    if (host) open?.span.setAttribute('rearguard.host.name', host);
     if (open && --open.tasks === 0) open.span.end();
   }
 }

@@ -14,7 +14,6 @@ export interface Attempt {
   readonly to: number;
   readonly end: AttemptEnd;
   readonly task: Task;
-  readonly host?: string | undefined;
   readonly failure?: FailedAttempt;
 }
 
@@ -73,7 +72,7 @@ export class AttemptObserver implements Observer {
     this.inHand[lane] = { count: count + tasks.length, since: count > 0 ? since : this.now() };
   }
 
-  done(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number, host?: string): void {
+  done(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number): void {
     if (!isAttempted(worker, tasks[0])) return this.run().reused?.(tasks.length);
     const { attempt } = this.run();
     const lane = this.lanes.of(worker);
@@ -89,7 +88,7 @@ export class AttemptObserver implements Observer {
     for (let i = 0; i < tasks.length; i++) {
       const ms = time(i);
       if (areParallel) from = Math.max(0, end - ms);
-      attempt({ lane, from, to: from + ms, end: 'done', task: tasks[i] as Task, host });
+      attempt({ lane, from, to: from + ms, end: 'done', task: tasks[i] as Task });
       from += ms;
     }
     this.ends[lane] = areParallel ? end : from;
@@ -152,7 +151,7 @@ export class AttemptObserver implements Observer {
     const { attempt } = this.run();
     const lane = this.lanes.of(failure.workerId);
     const to = this.now();
-    attempt({ lane, from: Math.max(0, to - failure.ranMs), to, end, task, failure, host: failure.host });
+    attempt({ lane, from: Math.max(0, to - failure.ranMs), to, end, task, failure });
     this.settled(lane, [task]);
   }
 

@@ -39,7 +39,7 @@ function pathOf(file: string): string {
   try {
     return fileURLToPath(file);
   } catch {
-    // It is a path, or a URL of a host with another operating system.
+    // It is a path, or a URL of another operating system.
     return file;
   }
 }

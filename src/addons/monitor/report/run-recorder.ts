@@ -59,7 +59,6 @@ export interface Bar {
   readonly to: number;
   readonly end: AttemptEnd;
   readonly task: string;
-  readonly host?: string | undefined;
 }
 
 /** A lost worker, and since when it was busy with a task that had to run again. */
@@ -72,7 +71,6 @@ export interface Loss {
 
 export interface Failure {
   readonly task: string;
-  readonly host?: string | undefined;
   readonly error: string;
   /** Where the error was made: `FILE:LINE:COLUMN`. */
   readonly place?: string | undefined;
@@ -109,7 +107,7 @@ export class RunRecorder implements RunEvents {
   // A property, because the observer calls it for each task without this object.
   readonly attempt = (attempt: Attempt): void => {
     const { lane, from, to, end, task, failure } = attempt;
-    if (end === 'failed') this.failed(task, failure, to, attempt.host);
+    if (end === 'failed') this.failed(task, failure, to);
     else this.counts[end]++;
     this.lanes = Math.max(this.lanes, lane + 1);
     this.series.addTime(`busy ${lane}`, from, to);
@@ -124,7 +122,7 @@ export class RunRecorder implements RunEvents {
   }
 
   failedWithoutAttempt(task: Task, failure: FailedAttempt, at: number): void {
-    this.failed(task, failure, at, failure.host);
+    this.failed(task, failure, at);
   }
 
   lost(lane: number, from: number, at: number, reason: string): void {
@@ -162,13 +160,12 @@ export class RunRecorder implements RunEvents {
     });
   }
 
-  private failed(task: Task, failure: FailedAttempt | undefined, at: number, host: string | undefined): void {
+  private failed(task: Task, failure: FailedAttempt | undefined, at: number): void {
     this.counts.failed++;
     this.series.add('dead', at, 1);
     if (this.failures.length >= MOST_FAILURES) return;
     this.failures.push({
       task: taskText(task.value),
-      host,
       error: truncated(describeThrown(originalError(failure?.error))),
       place: errorPlace(failure?.error),
       attempts: failure?.attempt ?? 1,
@@ -177,12 +174,12 @@ export class RunRecorder implements RunEvents {
     });
   }
 
-  private keepBar({ lane, from, to, end, task, host }: Attempt): void {
+  private keepBar({ lane, from, to, end, task }: Attempt): void {
     const shortest = this.bars.size < MOST_BARS ? undefined : this.bars.peek();
     const isLong = !shortest || shortest.to - shortest.from < to - from;
     const isEarlyFailure = end !== 'done' && this.failedBars.length < MOST_FAILED_BARS;
     if (!isLong && !isEarlyFailure) return;
-    const bar = { lane, from, to, end, host, task: taskText(task.value) };
+    const bar = { lane, from, to, end, task: taskText(task.value) };
     if (isEarlyFailure) this.failedBars.push(bar);
     if (!isLong) return;
     if (shortest) this.bars.pop();

@@ -74,7 +74,6 @@ export class TraceWriter implements RunEvents {
     this.single++;
     const args = {
       task: taskText(task.value),
-      host: attempt.host,
       attempt: task.attempts + 1,
       ...(failure && { error: describeThrown(originalError(failure.error)) }),
     };

@@ -8,7 +8,6 @@ const LEVELS = [...'▁▂▃▄▅▆▇█'];
 const SPINNER = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
 const MOST_WORKERS = 32;
 const WORKERS = { one: 'worker', many: 'workers' };
-const HOSTS = { one: 'host', many: 'hosts' };
 
 /** Returns the lines of the board: progress, workers, problems and the user's details. */
 export function board(status: PoolStatus, scene: Scene): string[] {
@@ -43,9 +42,8 @@ function progress(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scen
 }
 
 /** Names a state that the user may not expect. */
-function state({ phase, closing, paused, storageFull }: PoolStatus, colors: Colors): Piece | undefined {
+function state({ phase, closing, paused }: PoolStatus, colors: Colors): Piece | undefined {
   if (phase === 'failed') return { text: 'stopping', paint: colors.red };
-  if (storageFull) return { text: 'storage full', paint: colors.red };
   if (closing) return { text: 'draining', paint: colors.yellow };
   return paused ? { text: 'paused', paint: colors.yellow } : undefined;
 }
@@ -59,16 +57,12 @@ function crew({ workers, inFlight, queued, ranMs }: PoolStatus, { columns, color
       (workers.length > MOST_WORKERS ? '…' : ''),
   };
   const here = workers.filter(isPresent);
-  const areHosts = workers.some(({ host }) => host);
-  const onHosts = here.flatMap(({ host }) => host?.workers ?? []).filter(isPresent);
   return fitted(
     [
       bars,
       {
-        text:
-          workers.length > 0 ? `${count(here.length, areHosts ? HOSTS : WORKERS)}: ${states(workers)}` : 'no workers',
+        text: workers.length > 0 ? `${count(here.length, WORKERS)}: ${states(workers)}` : 'no workers',
       },
-      onHosts.length > 0 ? { text: count(onHosts.length, WORKERS), rank: 1 } : undefined,
       { text: `${number(inFlight)} in flight, ${number(queued)} queued`, paint: colors.dim, rank: 1 },
       ranMs && { text: `a task takes ${span(ranMs.p50)}, 1 in 100 ${span(ranMs.p99)}`, paint: colors.dim, rank: 2 },
     ],

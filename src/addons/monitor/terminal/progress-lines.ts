@@ -46,7 +46,6 @@ export function logLine(status: PoolStatus, { unit, elapsedMs, details }: Scene)
   const remaining = etaMs === undefined || total === undefined || settled >= total ? undefined : `${about(etaMs)} left`;
   const words = [
     status.closing ? 'draining' : status.paused ? 'paused' : undefined,
-    status.storageFull && 'storage full',
     position,
     perSecond(rate),
     remaining,

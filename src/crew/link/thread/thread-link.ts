@@ -116,7 +116,7 @@ class ThreadLink implements Link {
     else if (frame.type === 'stop' && frame.abort) this.mark(markAborted);
     else if (frame.type === 'credit') this.mark((block) => markCredit(block, frame.lease, frame.until));
     const isRevocable = frame.type === 'tasks' && !transfer;
-    this.handle.post(packDown(frame, this.writer, transfer), isRevocable ? frame.copies : transfer);
+    this.handle.post(packDown(frame, this.writer, transfer), transfer);
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
   }
 

@@ -1,4 +1,4 @@
-import { changeFeed, markFeedChanged, markWorkerChanged } from '../model/change-tracking.js';
+import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
 import type { PlanState } from '../model/plan-state.js';
 import { recordConsumed } from '../model/result-bytes.js';
@@ -13,7 +13,7 @@ import { changeRate } from './on-rate-changed.js';
 import { retryDue } from './on-retry-due.js';
 import { onTasksReturned } from './on-tasks-returned.js';
 import { onTimeout } from './on-timeout.js';
-import { chargeLoss, onWorkerLost } from './on-worker-lost.js';
+import { onWorkerLost } from './on-worker-lost.js';
 
 /** Enters an event into the state. */
 export function apply(state: PlanState, event: PlanEvent, commands: Command[]): void {
@@ -40,11 +40,6 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
     case 'untold': {
       const feed = changeFeed(state, event.feed);
       if (feed) feed.untold += event.count;
-      return;
-    }
-    case 'withheld': {
-      const feed = changeFeed(state, event.feed);
-      if (feed) feed.withheld = event.count;
       return;
     }
     case 'holds-pool': {
@@ -83,35 +78,15 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
     case 'parts':
       return onPartialResults(state, event, commands);
     case 'taken-back':
-      return onTasksReturned(state, event, commands);
-    case 'transit-measured':
-      state.transitMs = event.ms;
-      return;
+      return onTasksReturned(state, event);
     case 'resized':
       return resize(state, event.by);
     case 'timed-out':
       return onTimeout(state, event, commands);
     case 'worker-ready': {
-      const worker = newWorkerLedger(event.worker, state.afterTasks, event.labels, event.host);
+      const worker = newWorkerLedger(event.worker, state.afterTasks);
       state.workers.set(event.worker, worker);
       return markWorkerChanged(state, worker);
-    }
-    case 'worker-relabelled': {
-      const worker = state.workers.get(event.worker);
-      if (!worker) return;
-      // A task may wait for one of these labels.
-      if (worker.labels?.join() !== event.labels.join()) {
-        markWorkerChanged(state, worker);
-        for (const feed of state.feeds.values()) markFeedChanged(state, feed);
-      }
-      worker.labels = event.labels;
-      worker.host = event.host;
-      if (event.resumes) {
-        worker.isRetiring = worker.isTerminating;
-        worker.accepting = !worker.isRetiring;
-        markWorkerChanged(state, worker);
-      }
-      return;
     }
     case 'worker-retiring':
     case 'worker-ending': {
@@ -126,7 +101,6 @@ export function apply(state: PlanState, event: PlanEvent, commands: Command[]): 
     case 'worker-gone':
       return onWorkerLost(state, event.worker, [], undefined, 0, commands);
     case 'worker-lost':
-      if (event.charged) chargeLoss(state, event.worker, event.charged);
       return onWorkerLost(state, event.worker, event.running, event.loss, event.at, commands);
   }
 }

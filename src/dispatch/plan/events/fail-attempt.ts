@@ -16,14 +16,14 @@ export function recordFailure(
   state: PlanState,
   feed: Feed,
   task: OwnTask,
-  { host, ...failure }: Omit<FailedAttempt, 'attempt'>,
+  failure: Omit<FailedAttempt, 'attempt'>,
 ): FailedAttempt {
   settleCharge(state, feed, 1, failure.ranMs);
   releaseResultCredit(feed, task);
   const worker = state.workers.get(failure.workerId);
   if (worker) worker.isSound = false;
   task.attempts++;
-  const last = { attempt: task.attempts, ...failure, ...(host !== undefined && { host }) };
+  const last = { attempt: task.attempts, ...failure };
   task.history = [...(task.history ?? []), last];
   return last;
 }

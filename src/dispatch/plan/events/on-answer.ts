@@ -63,7 +63,7 @@ function settleOther(state: PlanState, event: Answered, task: Task, other: Other
     releaseResultCredit(feed, task);
     settleCancelled(feed, [task], other.thrown, commands);
   } else if ('error' in other) {
-    const failure = { error: other.error, workerId: event.worker, ranMs, host: event.host };
+    const failure = { error: other.error, workerId: event.worker, ranMs };
     if (other.restMs !== undefined) return postpone(state, feed, task, failure, other.restMs, commands);
     const mayRerun = other.isExcused && (task.maxAttempts ?? feed.maxAttempts) > 1 && !cannotRerun(feed, task);
     if (!mayRerun) return failAttempt(state, feed, task, failure, other.retryAfterMs, commands, other.isInDoubt);

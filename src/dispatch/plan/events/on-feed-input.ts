@@ -8,7 +8,6 @@ import { NO_KEY } from '../../../base/task-marks.js';
 import { advanceHead } from '../model/advance-ordered-head.js';
 import { changeFeed, markFeedChanged } from '../model/change-tracking.js';
 import type { Command, PlanEvent } from '../model/events-and-commands.js';
-import { type Lane, openLane } from '../model/lanes.js';
 import { recordTaskBytes } from '../model/look-ahead.js';
 import type { OwnTask } from '../model/own-task.js';
 import { type Feed, type FeedConfig, type PlanState, unsettled } from '../model/plan-state.js';
@@ -23,8 +22,7 @@ import { updateTarget } from '../rules/long-batches.js';
  * longer.
  */
 export function openFeed(state: PlanState, config: FeedConfig): void {
-  const lane = openLane(state, config.label);
-  const feed = newFeed(config, state.turns - 0.5, lane);
+  const feed = newFeed(config, state.turns - 0.5);
   if (state.rankedCalls) rankCalls(state, feed);
   widen(state, feed, state.addedSlots);
   state.feeds.set(feed.id, feed);
@@ -53,7 +51,7 @@ function widen({ addedSlots }: PlanState, feed: Feed, slots: number): void {
  * Creates a feed. Every property is listed by name, because objects made with a spread can differ in shape, and a new
  * shape discards the code that was compiled for the old one.
  */
-function newFeed(config: FeedConfig, turn: number, lane: Lane | undefined): Feed {
+function newFeed(config: FeedConfig, turn: number): Feed {
   const { id, maxUnsettled, resultCapacity, maxAttempts, timeout, rerun, hasTimeouts } = config;
   return {
     id,
@@ -70,7 +68,7 @@ function newFeed(config: FeedConfig, turn: number, lane: Lane | undefined): Feed
     movingTasks: undefined,
     byteLimit: config.byteLimit,
     growsWithSlots: config.growsWithSlots,
-    adopt: config.adopt,
+    onQueued: config.onQueued,
     taskBytes: 0,
     sourceOpen: true,
     draining: false,
@@ -83,7 +81,6 @@ function newFeed(config: FeedConfig, turn: number, lane: Lane | undefined): Feed
     delayed: undefined,
     inDoubt: undefined,
     rests: undefined,
-    lane,
     lockedKeys: new Map(),
     done: 0,
     failed: 0,
@@ -91,7 +88,6 @@ function newFeed(config: FeedConfig, turn: number, lane: Lane | undefined): Feed
     retried: 0,
     unconsumed: 0,
     untold: 0,
-    withheld: 0,
     resultSize: 0,
     hasHeldPool: false,
     isPaged: false,
@@ -142,8 +138,7 @@ function queueTasks(state: PlanState, feed: Feed, event: PlanEvent & { type: 'pu
     const wish = feed.maxUnsettled === 0 && (move?.list ?? movedArguments(values[i]));
     const transfer = wish ? [...wish, ...(event.transfer ?? [])] : event.transfer;
     const task = newTask(state, feed, feed.pulled, move ? move.value : values[i], marks?.[i], timeout, at, transfer);
-    const inherited = feed.adopt?.(task);
-    if (inherited) Object.assign(task, inherited);
+    feed.onQueued?.(task);
     if (maxAttempts) Object.assign(task, { maxAttempts });
     if (delay) {
       feed.delayed ??= new Set();
@@ -192,7 +187,7 @@ export function addRestored(state: PlanState, event: PlanEvent & { type: 'restor
   const { values, results, times, history } = event.tasks;
   const tasks = values.map((value) => {
     const task = newTask(state, feed, feed.pulled, value, undefined, undefined, event.at);
-    if (feed.adopt) Object.assign(task, feed.adopt(task));
+    feed.onQueued?.(task);
     feed.queue.skip?.(task);
     feed.pulled++;
     return task;

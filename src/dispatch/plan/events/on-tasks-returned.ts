@@ -1,5 +1,5 @@
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
-import type { Command, PlanEvent } from '../model/events-and-commands.js';
+import type { PlanEvent } from '../model/events-and-commands.js';
 import { refundTasks, settleLeases } from '../model/leases.js';
 import type { PlanState } from '../model/plan-state.js';
 import { releaseResultCredit } from '../model/result-room.js';
@@ -8,8 +8,7 @@ import { settleCharge } from '../rules/fairness.js';
 /** Puts tasks that a worker had not started back at the head of the queue. This does not count as an attempt. */
 export function onTasksReturned(
   state: PlanState,
-  { worker: id, leases, waitMs, isUnnoticed, isPart }: PlanEvent & { type: 'taken-back' },
-  commands: Command[],
+  { worker: id, leases, isUnnoticed, isPart }: PlanEvent & { type: 'taken-back' },
 ): void {
   const worker = state.workers.get(id);
   if (!worker) return;
@@ -21,16 +20,12 @@ export function onTasksReturned(
   worker.pendingRevocations = awaitsRest ? Math.max(0, worker.pendingRevocations - leases.length) : 0;
   refundTasks(worker, leases.length);
   worker.busyUntil -= leases.length * worker.lastTaskMs;
-  for (const [at, task] of settleLeases(worker, leases, leases.length).entries()) {
+  for (const task of settleLeases(worker, leases, leases.length)) {
     const feed = task && changeFeed(state, task.feed);
     if (!feed) continue;
     settleCharge(state, feed, 1, 0);
     releaseResultCredit(feed, task);
-    const afterMs = waitMs?.[at];
-    if (afterMs) {
-      feed.waitingRetry.add(task);
-      commands.push({ type: 'delay', task, afterMs });
-    } else feed.queue.putBack([task]);
+    feed.queue.putBack([task]);
   }
   worker.isBlocked =
     isUnnoticed === true && (worker.isBlocked || (leases.length > 0 && worker.unanswered < state.concurrency));

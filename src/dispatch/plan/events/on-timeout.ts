@@ -10,7 +10,7 @@ import { failAttempt } from './fail-attempt.js';
  * answer arrived first, the answer stands.
  */
 export function onTimeout(state: PlanState, event: PlanEvent & { type: 'timed-out' }, commands: Command[]): void {
-  const { lease, error, ranMs, at, host } = event;
+  const { lease, error, ranMs, at } = event;
   const worker = state.workers.get(event.worker);
   if (!worker) return;
   markWorkerChanged(state, worker);
@@ -20,5 +20,5 @@ export function onTimeout(state: PlanState, event: PlanEvent & { type: 'timed-ou
   if (!task || !feed) return;
   lockKeys(state, worker, abandoned);
   commands.push({ type: 'abort', worker: worker.id, leases: abandoned.leases, reason: error });
-  failAttempt(state, feed, task, { error, workerId: worker.id, ranMs, host }, event.retryAfterMs, commands);
+  failAttempt(state, feed, task, { error, workerId: worker.id, ranMs }, event.retryAfterMs, commands);
 }

@@ -3,7 +3,6 @@ import { WorkerLostError } from '../../../base/errors/error-classes.js';
 import type { Loss } from '../../../crew/link/link.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
-import { taskOf } from '../model/leases.js';
 import type { OwnTask } from '../model/own-task.js';
 import { ABANDONED, type Feed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
@@ -51,18 +50,6 @@ export function onWorkerLost(
   });
 }
 
-/** Takes an attempt from each of these tasks, without a record in its history. */
-export function chargeLoss(state: PlanState, id: WorkerId, leases: readonly LeaseId[]): void {
-  for (const lease of leases) {
-    const task: OwnTask | undefined = taskOf(state.workers.get(id), lease);
-    const feed = task && changeFeed(state, task.feed);
-    if (!task || !feed || cannotRerun(feed, task)) continue;
-    feed.retried++;
-    task.losses++;
-    task.attempts++;
-  }
-}
-
 const isBlamed = (worker: WorkerLedger, lease: LeaseId, running: readonly LeaseId[] | undefined): boolean =>
   running ? running.includes(lease) : worker.unanswered === 1;
 
@@ -81,15 +68,14 @@ function failLostAttempt(
   const times = task.moved
     ? 'which cannot run again: what it transferred went down with the worker'
     : `${task.losses} of ${maxAttempts} lost workers`;
-  const who = loss.host ? `a worker on ${loss.host}` : `worker ${workerId}`;
   const error = new WorkerLostError(
-    `${who} ${loss.reason} while it ${task.moved ? 'had' : 'ran'} task ${task.index} (attempt ${task.attempts + 1}, ${times})`,
+    `worker ${workerId} ${loss.reason} while it ${task.moved ? 'had' : 'ran'} task ${task.index} (attempt ${task.attempts + 1}, ${times})`,
     task.value,
     task.attempts + 1,
     loss,
   );
   const ranMs = Math.max(0, at - task.leasedAt);
-  const last = recordFailure(state, feed, task, { error, workerId, ranMs, host: loss.host });
+  const last = recordFailure(state, feed, task, { error, workerId, ranMs });
   if (task.losses >= maxAttempts || cannotRerun(feed, task)) return failForGood(feed, task, last, commands);
   feed.retried++;
   feed.queue.putBack([task]);

@@ -100,8 +100,6 @@ export type PlanEvent =
   | { readonly type: 'consumed'; readonly feed: FeedId; readonly count: number }
   /** So many more outcomes without a result wait for the consumer, or fewer. */
   | { readonly type: 'untold'; readonly feed: FeedId; readonly count: number }
-  /** From now on, so much of the room for results is not to be used. */
-  | { readonly type: 'withheld'; readonly feed: FeedId; readonly count: number }
   /** Tasks of the feed wait for their consumer, and others find no worker. */
   | { readonly type: 'holds-pool'; readonly feed: FeedId }
   /** Tasks wait for held workers, and no spare worker can be started. */
@@ -112,8 +110,6 @@ export type PlanEvent =
   | {
       readonly type: 'worker-ready';
       readonly worker: WorkerId;
-      readonly labels?: readonly string[] | undefined;
-      readonly host?: string;
     }
   | {
       readonly type: 'answered';
@@ -130,8 +126,6 @@ export type PlanEvent =
       readonly at: number;
       /** The tasks were never sent, because they could not be cloned. */
       readonly unsent?: boolean;
-      /** Name of the worker's host, for failed attempts. */
-      readonly host?: string | undefined;
     }
   /** The worker returned these leases. They were not started and never will be. */
   | {
@@ -142,12 +136,9 @@ export type PlanEvent =
       readonly isUnnoticed?: true;
       /** More of those that were asked back may follow. */
       readonly isPart?: true | undefined;
-      /** How long each must still wait for a retry that an earlier controller has planned. */
-      readonly waitMs?: readonly number[] | undefined;
     }
-  /** Hosts have come or gone, or the pool has a new size, and with that room for so many tasks. */
+  /** The pool was resized. `by` is the change in the number of slots. */
   | { readonly type: 'resized'; readonly by: number }
-  | { readonly type: 'transit-measured'; readonly ms: number }
   /** Partial results arrived. They do not settle their tasks. */
   | { readonly type: 'parts'; readonly worker: WorkerId; readonly runs: readonly PartsRun[]; readonly at: number }
   /** An attempt exceeded its time limit. It has failed, whatever the worker still answers. */
@@ -159,15 +150,6 @@ export type PlanEvent =
       readonly retryAfterMs: number | undefined;
       readonly ranMs: number;
       readonly at: number;
-      readonly host?: string | undefined;
-    }
-  /** The worker stands for a slot of another host now, or of one that is no longer set aside: then it `resumes`. */
-  | {
-      readonly type: 'worker-relabelled';
-      readonly worker: WorkerId;
-      readonly labels: readonly string[];
-      readonly host?: string;
-      readonly resumes?: boolean;
     }
   /** The worker gets no new tasks and stops once it has finished the ones it holds. */
   | { readonly type: 'worker-retiring'; readonly worker: WorkerId }
@@ -180,8 +162,6 @@ export type PlanEvent =
       readonly type: 'worker-lost';
       readonly worker: WorkerId;
       readonly running: readonly LeaseId[] | undefined;
-      /** Leases that may have begun on a lost host. They lose an attempt, but do not become suspects. */
-      readonly charged?: readonly LeaseId[] | undefined;
       readonly loss: Loss;
       readonly at: number;
     };

@@ -1,8 +1,7 @@
 import type { Heap } from '../../../base/collections/heap.js';
 import type { Rerun } from '../../../base/contract/pool-options.js';
-import type { FeedId, Inherited, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { FeedId, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TaskQueue } from '../../../base/contract/task-queue.js';
-import type { Lane } from './lanes.js';
 import type { ByteLimit } from './look-ahead.js';
 import type { ResultOrder } from './result-order.js';
 import type { Families } from './task-families.js';
@@ -12,21 +11,19 @@ export interface FeedConfig {
   readonly id: FeedId;
   /** Name of the solver of its tasks, if the workers have named solvers. */
   readonly solver?: string | undefined;
-  /** Only workers with this label get its tasks. Ignored unless the pool `hasLabels`. */
-  readonly label?: string | undefined;
   queue: TaskQueue;
   /** Maximum number of unsettled tasks, including those requested from the source. 0 for calls, which have none. */
   maxUnsettled: number;
   /** Undefined if the size of tasks does not matter. */
   readonly byteLimit?: ByteLimit | undefined;
-  /** Is told of each task of the source. Returns its index and its earlier attempts, in a run that other controllers have begun. */
-  readonly adopt?: ((task: Task) => Inherited | undefined) | undefined;
+  /** Called for each task of the source. */
+  readonly onQueued?: ((task: Task) => void) | undefined;
   resultCapacity: number;
   /** Maximum size of the results that wait. Undefined: no limit. */
   readonly resultBytes?: number | undefined;
   /** Number of tasks that the workers of the pool run at a time, spare ones apart. Undefined: unknown. */
   slots?: number | undefined;
-  /** `resultCapacity` is a default, which grows to twice the slots of the hosts. */
+  /** `resultCapacity` is a default, which grows to twice the number of slots. */
   readonly growsWithSlots?: boolean | undefined;
   /** Number of lost workers after which a task fails. */
   readonly maxAttempts: number;
@@ -67,8 +64,6 @@ export interface Feed extends FeedConfig {
   inDoubt: Set<Task> | undefined;
   /** Undefined until a task has had to rest. */
   rests: Rests | undefined;
-  /** Undefined if any worker may get its tasks. */
-  readonly lane: Lane | undefined;
   /**
    * Tasks that keep their keys because an abandoned attempt may still be running. They have their outcome or wait for
    * their next attempt.
@@ -82,8 +77,6 @@ export interface Feed extends FeedConfig {
   unconsumed: number;
   /** Tasks whose outcome has no result, and waits for the consumer. They still count against `maxUnsettled`. */
   untold: number;
-  /** Room for results that is not to be used, because the server of a pool over many machines could not hold them. */
-  withheld: number;
   /** Recent estimate of the size of a result; 0 while nothing is known. */
   resultSize: number;
   /** Its tasks have kept workers from other tasks while they waited for their consumer. */

@@ -5,7 +5,6 @@ import type { FeedId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { SendTime } from '../../../base/contract/task-queue.js';
 import type { DispatchGate } from './dispatch-gate.js';
 import type { Feed, FeedCounters } from './feed.js';
-import type { Lane } from './lanes.js';
 import { isWellStocked, roomByBytes } from './look-ahead.js';
 import { newRateLimiter, type RateLimiter } from './rate-limiter.js';
 import type { View } from './view.js';
@@ -37,9 +36,13 @@ export interface RunningTotals {
 }
 
 /** The complete state that `plan` decides from. */
-export interface PlanState extends Lane {
-  /** All lanes, the one that was served longest ago first. Undefined if labels are ignored. */
-  lanes: Map<string | undefined, Lane> | undefined;
+export interface PlanState {
+  /** Feeds with tasks to hand out, by charged time. Feeds that are held back are left out. */
+  readonly feedRanking: IndexedPriorityQueue;
+  /** All feeds with tasks to hand out, by charged time without the estimate for tasks in flight. */
+  readonly accountRanking: IndexedPriorityQueue;
+  /** Worker time charged to all new feeds together, in ms. */
+  newFeedsChargedMs: number;
   gates: readonly DispatchGate[];
   /** Feeds by the `wakeAt` of their queues. */
   readonly queueTimers: IndexedPriorityQueue;
@@ -56,12 +59,10 @@ export interface PlanState extends Lane {
   readonly canSeeRunning: boolean;
   /** The workers are threads of this process, so tasks can move things to them. */
   readonly canMove: boolean;
-  /** The workers are threads or processes that serve no other pool. */
+  /** The workers are threads or processes, not inline workers. */
   readonly ownsWorkers: boolean;
   /** Target running time of a batch in ms: see `updateTarget`. */
   targetMs: number;
-  /** Milliseconds that a task and its answer travel, if the workers are on other machines; otherwise 0. */
-  transitMs: number;
   /**
    * Maximum number of tasks handed to one worker in its life; see `recycle.afterTasks`. Tasks that it gave back do not
    * count.
@@ -105,7 +106,7 @@ export interface PlanState extends Lane {
   readonly restingFeeds: Set<Feed>;
   readonly closedFeedCounts: FeedCounters;
   readonly solvers: Map<string, SolverLedger>;
-  /** Slots that hosts or `resize` have brought, beyond those that the pool began with. It may be negative. */
+  /** Slots that `resize` has added, beyond those that the pool began with. It may be negative. */
   addedSlots: number;
   nextTask: number;
   /** While true, nothing is handed out. */
@@ -134,16 +135,12 @@ export interface PlanConfig
   readonly canMove?: boolean;
   readonly ownsWorkers?: boolean | undefined;
   readonly rate?: Rate | undefined;
-  /** Workers may have labels, so the label of a feed counts. */
-  readonly hasLabels?: boolean | undefined;
   readonly afterTasks?: number | undefined;
 }
 
 export function newPlanState(config: PlanConfig): PlanState {
   const { concurrency, batch, stopTimeout, grace, canSeeRunning, rate, afterTasks } = config;
-  const state: PlanState = {
-    label: undefined,
-    lanes: undefined,
+  return {
     rankedCalls: undefined,
     gates: [],
     queueTimers: new IndexedPriorityQueue(),
@@ -156,7 +153,6 @@ export function newPlanState(config: PlanConfig): PlanState {
     canMove: config.canMove ?? true,
     ownsWorkers: config.ownsWorkers ?? false,
     targetMs: TARGET_MS,
-    transitMs: 0,
     afterTasks,
     workers: new Map(),
     feeds: new Map(),
@@ -190,8 +186,6 @@ export function newPlanState(config: PlanConfig): PlanState {
     wakeAt: undefined,
     reviewAt: undefined,
   };
-  if (config.hasLabels) state.lanes = new Map([[undefined, state]]);
-  return state;
 }
 
 /** True if the feed is over and was removed from the state. */

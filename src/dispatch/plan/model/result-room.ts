@@ -13,7 +13,7 @@ export const MAX_CREDIT = 256;
  */
 export function resultRoom(feed: Feed): number {
   if (feed.unconsumed > 0 && isStoppedByBytes(feed)) return 0;
-  const reserved = feed.withheld + (feed.isMultiResult ? 0 : feed.waitingRetry.size + feed.queue.returned);
+  const reserved = feed.isMultiResult ? 0 : feed.waitingRetry.size + feed.queue.returned;
   const capacity = feed.resultCapacity + (feed.order?.extraCapacity ?? 0);
   return Math.max(0, capacity - feed.inFlight - feed.outstandingResultCredit - feed.unconsumed - reserved);
 }

@@ -58,13 +58,7 @@ export function seedEstimate(state: PlanState, feed: Feed): void {
 export function maxBatch(state: PlanState, feed: Feed): number {
   const { serviceMs = 0, sendMs = 0 } = feed;
   const target = state.canSeeRunning ? state.targetMs : TARGET_NOT_REVOCABLE_MS;
-  // One batch must keep a worker busy while the answer to the one before and the next one travel. Under load, that
-  // takes several times as long as the shortest trip.
-  const { transitMs } = state;
-  const fitting = Math.min(
-    (target + 5 * transitMs) / serviceMs,
-    (SEND_SHARE * state.targetMs + transitMs / 4) / sendMs,
-  );
+  const fitting = Math.min(target / serviceMs, (SEND_SHARE * state.targetMs) / sendMs);
   return Math.floor(Math.min(MAX_BATCH, resultsPerSlot(feed), Math.max(1, fitting)));
 }
 
@@ -86,14 +80,6 @@ export function recordSendTime(state: PlanState, feed: Feed | undefined, ms: num
 export const minTasksPerMessage = (serviceMs: number = MIN_MESSAGE_MS): number =>
   Math.max(1, Math.ceil(MIN_MESSAGE_MS / Math.max(serviceMs, MIN_MESSAGE_MS / MAX_BATCH)));
 
-/**
- * Returns the running time in ms up to which a worker on another machine would lose more than 1 % between two tasks.
- * It is 0 for tasks with one attempt: those that wait on a host are lost with it.
- */
-export const worthSendingAheadMs = ({ transitMs }: PlanState, { maxAttempts }: Feed): number =>
-  maxAttempts > 1 ? 100 * transitMs : 0;
-
 /** Whether tasks of the feed are short enough for others to wait behind them. */
 export const isShort = (state: PlanState, feed: Feed): boolean =>
-  feed.serviceMs !== undefined &&
-  feed.serviceMs < (state.canSeeRunning ? LONG_TASK_MS + worthSendingAheadMs(state, feed) : TARGET_NOT_REVOCABLE_MS);
+  feed.serviceMs !== undefined && feed.serviceMs < (state.canSeeRunning ? LONG_TASK_MS : TARGET_NOT_REVOCABLE_MS);

@@ -4,9 +4,6 @@ import type { OwnTask } from './own-task.js';
 /** A worker and the tasks it holds. */
 export interface WorkerLedger {
   readonly id: WorkerId;
-  labels: readonly string[] | undefined;
-  /** Name of its host, if it is on another machine. */
-  host: string | undefined;
   /**
    * Leases that are not answered, in order. `openLeases[i]` is lease `firstOpenLease + i`; an entry is undefined once
    * answered.
@@ -87,16 +84,9 @@ export const failuresOn = ({ id }: WorkerLedger, { history = [] }: Task): number
   history.filter(({ workerId }) => workerId === id).length;
 
 /** Creates the ledger of a worker that has just become ready. */
-export function newWorkerLedger(
-  id: WorkerId,
-  remainingTasks: number = Number.POSITIVE_INFINITY,
-  labels?: readonly string[],
-  host?: string,
-): WorkerLedger {
+export function newWorkerLedger(id: WorkerId, remainingTasks: number = Number.POSITIVE_INFINITY): WorkerLedger {
   return {
     id,
-    labels,
-    host,
     openLeases: [],
     firstOpenLease: 0,
     unanswered: 0,

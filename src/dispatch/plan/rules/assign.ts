@@ -2,7 +2,6 @@ import type { Task, WorkerId } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
 import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
-import { allLanes, nextLane, serves, usesLabels } from '../model/lanes.js';
 import { assignLeases, extendBusyEstimate, recordLeases } from '../model/leases.js';
 import { type Feed, forgetMoving, type PlanState, type WorkerLedger } from '../model/plan-state.js';
 import { recordAssigned, remainingByRate } from '../model/rate-limiter.js';
@@ -67,8 +66,7 @@ function offerRound(state: PlanState, minLoad: number, loadLimit: number, comman
   for (let at = workersByLoad.below(minLoad); at < end; at++) {
     const worker = state.workers.get(workersByLoad.at(at) as WorkerId);
     round = worker ? assignBatch(state, worker, commands) : 'next';
-    // The next worker may have other labels.
-    if (round === 'again' || (round === 'stop' && !usesLabels(state))) break;
+    if (round !== 'next') break;
   }
   // Not all workers that have changed in this plan: there may be a round for each retry.
   for (let at = before; at < commands.length; at++) {
@@ -82,10 +80,7 @@ function offerRound(state: PlanState, minLoad: number, loadLimit: number, comman
 /** True if a task could be handed out now but for the rate limit. */
 export function isRateLimited(state: PlanState): boolean {
   return (
-    state.rateLimiter !== undefined &&
-    !state.paused &&
-    remainingByRate(state.rateLimiter) === 0 &&
-    allLanes(state).some((lane) => hasReadyFeed(state, lane))
+    state.rateLimiter !== undefined && !state.paused && remainingByRate(state.rateLimiter) === 0 && hasReadyFeed(state)
   );
 }
 
@@ -94,7 +89,7 @@ export function isRateLimited(state: PlanState): boolean {
  * cannot send tasks ahead, no other feed may do so either: its next task needs an idle worker.
  */
 function assignBatch(state: PlanState, worker: WorkerLedger, commands: Command[]): Round {
-  const feed = remainingByRate(state.rateLimiter) > 0 ? feedFor(state, worker) : undefined;
+  const feed = remainingByRate(state.rateLimiter) > 0 ? feedToServe(state) : undefined;
   const head = feed && nextReadyTask(feed, resultRoom(feed));
   if (!feed || !head) return 'stop';
   const inOrder = activeOrder(feed) !== undefined;
@@ -144,11 +139,10 @@ function handOut(
   return end > 0 ? 'again' : 'next';
 }
 
-/** Returns the feed whose turn it is, of those whose tasks the worker may get. */
-function feedFor(state: PlanState, worker: WorkerLedger): Feed | undefined {
-  let feed = nextFeed(state, hasReadyTask);
-  if (usesLabels(state)) feed = nextFeed(state, hasReadyTask, nextLane(state, worker));
-  return feed && state.rankedCalls ? mostUrgent(state, feed, ({ lane }) => serves(worker, lane)) : feed;
+/** Returns the feed whose turn it is. */
+function feedToServe(state: PlanState): Feed | undefined {
+  const feed = nextFeed(state, hasReadyTask);
+  return feed && state.rankedCalls ? mostUrgent(state, feed) : feed;
 }
 
 /** Hands tasks that were taken from the queue to a worker. */

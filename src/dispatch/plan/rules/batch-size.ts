@@ -1,6 +1,6 @@
 import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { resultRoom } from '../model/result-room.js';
-import { isShort, maxBatch, minTasksPerMessage, worthSendingAheadMs } from '../model/task-cost.js';
+import { isShort, maxBatch, minTasksPerMessage } from '../model/task-cost.js';
 import { isHeld } from '../model/worker-ledger.js';
 import { readyCount } from './ready-tasks.js';
 
@@ -92,8 +92,8 @@ function canQueueBehind(state: PlanState, feed: Feed, worker: WorkerLedger): boo
   // The tasks in the worker may be waiting for the one that would be sent.
   if (feed.order && isHeld(worker, state.concurrency)) return false;
   const leftMs = worker.busyUntil - state.now;
-  const isDueSoon = leftMs <= 2 * state.targetMs + worthSendingAheadMs(state, feed);
-  return isDueSoon && leftMs >= -LATE_MS - state.transitMs && !holdsLongTask(state, feed, worker);
+  const isDueSoon = leftMs <= 2 * state.targetMs;
+  return isDueSoon && leftMs >= -LATE_MS && !holdsLongTask(state, feed, worker);
 }
 
 /**

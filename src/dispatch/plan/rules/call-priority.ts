@@ -19,18 +19,18 @@ export function rankCalls(state: PlanState, feed: Feed): void {
 }
 
 /**
- * The calls of one solver may be in several feeds. Returns the one that gets the turn of `feed`: of those that `fit`, the
+ * The calls of one solver may be in several feeds. Returns the one that gets the turn of `feed`: the
  * one whose next call has another priority and ranks highest.
  */
-export function mostUrgent(state: PlanState, feed: Feed, fits: (feed: Feed) => boolean): Feed {
+export function mostUrgent(state: PlanState, feed: Feed): Feed {
   if (feed.maxUnsettled > 0) return feed;
   let best = feed;
   for (const other of state.rankedCalls ?? []) {
     const [head, rival] = [best.queue.peek(1), other.queue.peek(1)];
-    if (!head || !rival || !other.isRanked || other.solver !== feed.solver || !fits(other)) continue;
+    if (!head || !rival || !other.isRanked || other.solver !== feed.solver) continue;
     if (rival.priority !== head.priority && goesBefore(rival, head)) best = other;
   }
-  if (best !== feed && best.lane === feed.lane) {
+  if (best !== feed) {
     // The turn is paid from the account that had it. Otherwise it would stay first, and no stream would get a turn.
     [best.chargedMs, feed.chargedMs] = [feed.chargedMs, best.chargedMs];
     markForRanking(state, feed);

@@ -1,5 +1,4 @@
 import { markFeedChanged } from '../model/change-tracking.js';
-import { endTurn, type Lane, usesLabels } from '../model/lanes.js';
 import { type Feed, isFeedClosed, type PlanState } from '../model/plan-state.js';
 
 /** Charge in ms for a task of a feed whose running time is not known yet. */
@@ -16,9 +15,9 @@ const MIN_CHARGE_MS = 0.01;
  * handed out, corrected when they are answered. The feed with the lowest charge is next. On a tie, it is the one that
  * was served longest ago.
  */
-export function nextFeed(state: PlanState, isReady: (feed: Feed) => boolean, lane: Lane = state): Feed | undefined {
+export function nextFeed(state: PlanState, isReady: (feed: Feed) => boolean): Feed | undefined {
   updateRanking(state, isReady);
-  const { first } = lane.feedRanking;
+  const { first } = state.feedRanking;
   return first === undefined ? undefined : state.feeds.get(first);
 }
 
@@ -50,7 +49,7 @@ function enterRanking(state: PlanState, feed: Feed): void {
 }
 
 function setRank(state: PlanState, feed: Feed, ready: boolean): void {
-  const { feedRanking, accountRanking } = feed.lane ?? state;
+  const { feedRanking, accountRanking } = state;
   const { id, chargedMs, estimatedInFlightMs, lastServedTurn } = feed;
   feed.isRanked = ready;
   // Leave out the estimate for tasks in flight, because they may turn out to take less.
@@ -61,8 +60,8 @@ function setRank(state: PlanState, feed: Feed, ready: boolean): void {
 }
 
 /** Removes a feed that is over from all rankings. */
-export function removeFromRanking(state: PlanState, { id, lane }: Feed): void {
-  const { feedRanking, accountRanking } = lane ?? state;
+export function removeFromRanking(state: PlanState, { id }: Feed): void {
+  const { feedRanking, accountRanking } = state;
   feedRanking.forget(id);
   accountRanking.forget(id);
   state.heldBack.forget(id);
@@ -78,10 +77,9 @@ export function removeFromRanking(state: PlanState, { id, lane }: Feed): void {
  * many short feeds, one after the other, could keep a long one from ever being next.
  */
 function levelAccount(state: PlanState, feed: Feed): void {
-  const lane = feed.lane ?? state;
-  const { least } = lane.accountRanking;
-  if (least === undefined) feed.chargedMs = Math.max(feed.chargedMs, lane.newFeedsChargedMs);
-  else if (feed.isNew) feed.chargedMs = Math.max(least, lane.newFeedsChargedMs);
+  const { least } = state.accountRanking;
+  if (least === undefined) feed.chargedMs = Math.max(feed.chargedMs, state.newFeedsChargedMs);
+  else if (feed.isNew) feed.chargedMs = Math.max(least, state.newFeedsChargedMs);
   else {
     const batchMs = estimatedTaskMs(feed) * (state.batch === 'auto' ? feed.batch : state.batch);
     feed.chargedMs = Math.min(Math.max(feed.chargedMs, least), least + batchMs);
@@ -91,10 +89,8 @@ function levelAccount(state: PlanState, feed: Feed): void {
 /** Charges a feed by estimate for tasks that are handed to a worker, and ends its turn. */
 export function chargeEstimate(state: PlanState, feed: Feed, count: number): void {
   const ms = estimatedTaskMs(feed) * count;
-  const lane = feed.lane ?? state;
-  if (usesLabels(state)) endTurn(state, lane);
   if (feed.isNew) {
-    lane.newFeedsChargedMs = Math.max(lane.newFeedsChargedMs, feed.chargedMs) + ms;
+    state.newFeedsChargedMs = Math.max(state.newFeedsChargedMs, feed.chargedMs) + ms;
     feed.unmeasuredInFlight += count;
   }
   feed.inFlight += count;
@@ -114,7 +110,7 @@ export function settleCharge(state: PlanState, feed: Feed, count: number, ranMs:
     count === feed.inFlight ? feed.estimatedInFlightMs : (feed.estimatedInFlightMs * count) / feed.inFlight;
   const correction = ranMs === undefined ? 0 : Math.max(ranMs, MIN_CHARGE_MS * count) - estimated;
   const unmeasured = Math.min(feed.unmeasuredInFlight, count);
-  if (unmeasured > 0) (feed.lane ?? state).newFeedsChargedMs += (correction * unmeasured) / count;
+  if (unmeasured > 0) state.newFeedsChargedMs += (correction * unmeasured) / count;
   feed.unmeasuredInFlight -= unmeasured;
   feed.isNew = false;
   feed.inFlight -= count;

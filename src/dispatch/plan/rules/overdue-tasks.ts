@@ -12,13 +12,12 @@ const reviewMs = ({ targetMs }: PlanState): number => 3 * targetMs + 8;
  * Returns when to review again, if tasks may wait in a worker.
  */
 export function revokeOverdue(state: PlanState, commands: Command[]): number | undefined {
-  const { totals, now, transitMs } = state;
+  const { totals, now } = state;
   // A batch size that was asked for stands, and under a rate limit nothing is sent ahead.
   if (state.batch !== 'auto' || state.rateLimiter || totals.unanswered === totals.busy) state.reviewAt = undefined;
   else if (state.reviewAt === undefined ? state.changed.workers.length > 0 : now >= state.reviewAt) {
     const mayWait = state.reviewAt === undefined || reviewWorkers(state, commands);
-    // Hosts are sent tasks ahead that take up to 100 times as long as their way.
-    state.reviewAt = mayWait ? now + reviewMs(state) + 200 * transitMs : undefined;
+    state.reviewAt = mayWait ? now + reviewMs(state) : undefined;
   }
   return state.reviewAt;
 }

@@ -1,7 +1,6 @@
 import type { Task } from '../../../base/contract/task.js';
 import { activeOrder, isHead } from '../model/advance-ordered-head.js';
-import { type Lane, serves } from '../model/lanes.js';
-import { type Feed, isFeedClosed, type PlanState, type WorkerLedger } from '../model/plan-state.js';
+import { type Feed, isFeedClosed, type PlanState } from '../model/plan-state.js';
 import { isFullByBytes } from '../model/result-bytes.js';
 import { resultRoom, resultRoomBehindHead } from '../model/result-room.js';
 import { anyQueued } from '../model/running-totals.js';
@@ -39,27 +38,16 @@ export function readyCount(feed: Feed): number {
 export const hasReadyTask = (feed: Feed): boolean => nextReadyTask(feed, resultRoom(feed)) !== undefined;
 
 /**
- * Whether a feed of a lane has a task that could be handed out. The ranking does not reflect the latest changes, so feeds that
+ * Whether a feed has a task that could be handed out. The ranking does not reflect the latest changes, so feeds that
  * have changed since are checked one by one.
  */
-export function hasReadyFeed(state: PlanState, lane: Lane = state): boolean {
+export function hasReadyFeed(state: PlanState): boolean {
   if (!anyQueued(state)) return false;
-  let unchanged = lane.accountRanking.size;
+  let unchanged = state.accountRanking.size;
   for (const feed of state.unranked) {
-    if (isFeedClosed(state, feed) || (feed.lane ?? state) !== lane) continue;
+    if (isFeedClosed(state, feed)) continue;
     if (hasReadyTask(feed)) return true;
     if (feed.isRanked) unchanged--;
   }
   return unchanged > 0;
 }
-
-/** Returns the workers of a lane that take tasks and hold fewer than `loadLimit`. */
-export const workersBelow = ({ workers }: PlanState, lane: Lane | undefined, loadLimit: number): WorkerLedger[] =>
-  [...workers.values()].filter(
-    (worker) =>
-      worker.accepting &&
-      !worker.runsSuspect &&
-      !worker.isBlocked &&
-      worker.unanswered < loadLimit &&
-      serves(worker, lane),
-  );

@@ -1,13 +1,12 @@
 import type { WorkerId } from '../../../base/contract/task.js';
 import { markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
-import { usesLabels } from '../model/lanes.js';
 import type { PlanState, WorkerLedger } from '../model/plan-state.js';
 import { nextAllowedAt } from '../model/rate-limiter.js';
 import { hasFreeSlot } from '../model/running-totals.js';
 import { minTasksPerMessage } from '../model/task-cost.js';
 import { coalesceDelay } from './coalesce-small-batches.js';
-import { hasReadyFeed, workersBelow } from './ready-tasks.js';
+import { hasReadyFeed } from './ready-tasks.js';
 
 /** Minimum amount of work in ms that is worth taking back. A message round trip takes about a tenth of this. */
 const MIN_STEAL_MS = 0.5;
@@ -29,21 +28,13 @@ export function stealWork(state: PlanState, commands: Command[]): number | undef
   for (let at = 0; at < state.overloadedWorkers.size; at++) {
     const worker = state.workers.get(state.overloadedWorkers.at(at) as WorkerId);
     if (!worker || worker.nextLease === worker.notRevocableBefore) continue;
-    if (usesLabels(state) && !hasTaker(state, worker)) continue;
     const count = queuedBehind(state, worker);
-    const lateAt =
-      worker.busyUntil + state.transitMs + (count < minTasksPerMessage(worker.lastTaskMs) ? delayMs : MIN_STEAL_MS);
-    if (remainingMs(state, worker, count) < MIN_STEAL_MS + state.transitMs && state.now < lateAt)
+    const lateAt = worker.busyUntil + (count < minTasksPerMessage(worker.lastTaskMs) ? delayMs : MIN_STEAL_MS);
+    if (remainingMs(state, worker, count) < MIN_STEAL_MS && state.now < lateAt)
       recheckAt = Math.min(recheckAt ?? lateAt, lateAt);
     else return revoke(state, worker, Math.ceil(count / 2), commands);
   }
   return recheckAt;
-}
-
-/** Whether a free worker may run the task that would be taken back first. */
-function hasTaker(state: PlanState, { openLeases }: WorkerLedger): boolean {
-  const last = openLeases.findLast((entry) => typeof entry === 'object');
-  return workersBelow(state, last && state.feeds.get(last.feed)?.lane, state.concurrency).length > 0;
 }
 
 /** Asks for `count` tasks that a worker has not begun. */

@@ -27,10 +27,10 @@ export function captureOutput(
 ): CapturedSolver | undefined {
   if (logs === 'ignore') redirectOutput(() => undefined);
   if (logs !== 'capture') return undefined;
-  const current = new AsyncLocalStorage<(TaskContext & { readonly lease?: number }) | undefined>();
+  const current = new AsyncLocalStorage<TaskContext | undefined>();
   redirectOutput((stream, text) => {
-    const { taskId, attempt, lease } = current.getStore() ?? {};
-    post({ printed: { stream, text, at: Date.now(), taskId, attempt, lease } });
+    const { taskId, attempt } = current.getStore() ?? {};
+    post({ printed: { stream, text, at: Date.now(), taskId, attempt } });
   });
   // A hook may be called in the context of the last task.
   const outsideOfTasks = ([name, hook]: [string, ((...args: unknown[]) => unknown) | undefined]) => [

@@ -16,10 +16,8 @@ export class LineSplitter {
   }
 
   write(printed: PrintedText): void {
-    const { stream, taskId, attempt, lease } = printed;
-    this.finish(
-      (line) => line.stream === stream && (line.taskId !== taskId || line.attempt !== attempt || line.lease !== lease),
-    );
+    const { stream, taskId, attempt } = printed;
+    this.finish((line) => line.stream === stream && (line.taskId !== taskId || line.attempt !== attempt));
     const begun = this.unfinished.get(stream);
     const lines = ((begun?.text ?? '') + printed.text).split(/\r?\n/);
     const pieces = lines.flatMap((line) => line.match(PIECE) ?? ['']);

@@ -4,8 +4,6 @@ import type { LogLine } from '../../../base/contract/log-line.js';
 export interface PrintedText extends Omit<LogLine, 'workerId'> {
   /** The attempt of the task. Undefined outside of tasks. */
   readonly attempt: number | undefined;
-  /** On a host, tasks of different controllers may have the same id, but never the same lease. */
-  readonly lease?: number | undefined;
 }
 
 /** A message with printed text. It travels in the channel of the frames, so it arrives before the outcome of its task. */

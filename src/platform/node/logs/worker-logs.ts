@@ -3,8 +3,8 @@ import type { LogLine } from '../../../base/contract/log-line.js';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Observer } from '../../../base/contract/pool-observer.js';
 import type { PoolOptions } from '../../../base/contract/pool-options.js';
-import type { LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
-import type { PrintedBy, RawThread, WorkerLogs } from '../../platform-types.js';
+import type { Task, WorkerId } from '../../../base/contract/task.js';
+import type { RawThread, WorkerLogs } from '../../platform-types.js';
 import { AttemptLines } from './attempt-lines.js';
 import { LineSplitter } from './line-splitter.js';
 import { type PrintedText, printedIn } from './printed-text.js';
@@ -17,7 +17,7 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
   private readonly isCaptured: boolean;
   private readonly splitters = new Map<WorkerId, LineSplitter>();
   private readonly lastLines = new AttemptLines();
-  private emit: (line: LogLine, by: PrintedBy) => void = () => undefined;
+  private emit: (line: LogLine) => void = () => undefined;
 
   constructor(logs: 'capture' | 'ignore') {
     this.isCaptured = logs === 'capture';
@@ -25,7 +25,7 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
 
   connect(...[lines$, observers]: Parameters<WorkerLogs['connect']>): void {
     if (!this.isCaptured) return;
-    this.emit = (line, by) => lines$.next(line, by);
+    this.emit = (line) => lines$.next(line);
     observers.add(this);
   }
 
@@ -79,10 +79,6 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
     this.lastLines.failed(task);
   }
 
-  finishLines(worker: WorkerId, first: LeaseId, count: number): void {
-    this.splitters.get(worker)?.finish(({ lease = -1 }) => lease >= first && lease < first + count);
-  }
-
   workerLost(worker: WorkerId): void {
     this.splitters.get(worker)?.finish(() => true);
     this.splitters.delete(worker);
@@ -92,9 +88,9 @@ class NodeWorkerLogs implements WorkerLogs, Observer {
     this.workerLost(worker);
   }
 
-  private printed(workerId: WorkerId, { taskId, attempt = 0, lease, stream, text, at }: PrintedText): void {
+  private printed(workerId: WorkerId, { taskId, attempt = 0, stream, text, at }: PrintedText): void {
     const line: LogLine = { workerId, taskId, stream, text, at };
     this.lastLines.add(line, attempt);
-    this.emit(line, { attempt, lease });
+    this.emit(line);
   }
 }

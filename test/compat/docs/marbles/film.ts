@@ -26,14 +26,9 @@ export type Script = Readonly<Record<string, number>>;
 export class Film {
   private readonly rows: Row[] = [];
   private readonly begin = Date.now();
-  private readonly frameMs: number;
-
-  constructor(frameMs: number = FRAME_MS) {
-    this.frameMs = frameMs;
-  }
 
   get frame(): number {
-    return Math.round((Date.now() - this.begin) / this.frameMs);
+    return Math.round((Date.now() - this.begin) / FRAME_MS);
   }
 
   /** A row of marbles; returns what adds to it. */
@@ -66,7 +61,7 @@ export class Film {
               if (bad) reject(new Error(`no ${task}`));
               else resolve(task.toUpperCase());
             },
-            (script[task] ?? 1) * this.frameMs,
+            (script[task] ?? 1) * FRAME_MS,
           );
           signal.addEventListener('abort', () => {
             row?.('!');
@@ -89,7 +84,7 @@ export class Film {
 
   /** Lets so many frames pass and returns the text. */
   async develop(title: string, frames: number): Promise<string> {
-    for (let frame = 0; frame < frames; frame++) await vi.advanceTimersByTimeAsync(this.frameMs);
+    for (let frame = 0; frame < frames; frame++) await vi.advanceTimersByTimeAsync(FRAME_MS);
     return marbleText(title, this.rows);
   }
 

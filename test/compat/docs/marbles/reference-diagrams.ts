@@ -13,13 +13,13 @@ import { type Film, FRAME_MS, letters, pulled } from './film.js';
 
 const ONE = { size: 1, batch: 1 };
 
-const at = (frame: number, act: () => unknown, frameMs = FRAME_MS): void => void setTimeout(act, frame * frameMs);
+const at = (frame: number, act: () => unknown): void => void setTimeout(act, frame * FRAME_MS);
 
 /** Its row shows the error. */
 const watch = (stream$: Observable<unknown>) => stream$.subscribe({ error: () => undefined });
 
 /** A row of bars; returns a solver that takes so many frames. */
-function solverIn(film: Film, label: string, frames: number, frameMs = FRAME_MS) {
+function solverIn(film: Film, label: string, frames: number) {
   const row = film.bars(label);
   return (task: string, context?: { readonly signal: AbortSignal }): Promise<string> => {
     row(task);
@@ -31,7 +31,7 @@ function solverIn(film: Film, label: string, frames: number, frameMs = FRAME_MS)
         resolve(task.toUpperCase());
       };
       const abort = (): void => end('!');
-      const timer = setTimeout(end, frames * frameMs, '.');
+      const timer = setTimeout(end, frames * FRAME_MS, '.');
       context?.signal.addEventListener('abort', abort);
     });
   };

@@ -37,7 +37,6 @@ const [UNIT_MS, UNIT] = [
 ].find(([, , upTo]) => LENGTH < upTo);
 /** Height of the charts below the timeline, without their margins. */
 const HEIGHT = 144;
-const onHost = (host) => (host ? ` on ${host}` : '');
 const counted = (value, one, many) => `${number(value)} ${value === 1 ? one : many}`;
 
 /** Draws the axis of the run's time. Returns where a moment lies on it. */
@@ -90,9 +89,9 @@ function timeline(width) {
       if (ms > 0) drawing.rect(box(lane, ...bucket(i)), { fill: COLORS.done, 'fill-opacity': strength });
     }
   }
-  for (const { lane, from, to, end, task, host } of bars) {
+  for (const { lane, from, to, end, task } of bars) {
     const look = { fill: COLORS[end], stroke: 'var(--paper)', 'stroke-width': 0.5 };
-    const tip = `${task}\n${duration(to - from)}, ${WORDS[end]}${onHost(host)}`;
+    const tip = `${task}\n${duration(to - from)}, ${WORDS[end]}`;
     drawing.rect(box(lane, from, to, end === 'done' ? 2 : 3), look, tip);
   }
   for (const { lane, from, at, reason } of run.losses) {
@@ -168,8 +167,8 @@ function table(title, note, columns, rows) {
   return element('section', '', element('h2', '', title), element('p', 'note', note), element('div', 'scroll', whole));
 }
 
-function failure({ task, error, place, attempts, ms, printed, host }) {
-  const tried = `${counted(attempts, 'attempt', 'attempts')}, ${duration(ms)}${onHost(host)}`;
+function failure({ task, error, place, attempts, ms, printed }) {
+  const tried = `${counted(attempts, 'attempt', 'attempts')}, ${duration(ms)}`;
   return element(
     'div',
     'failure',
@@ -244,9 +243,9 @@ if (ENDED > 0) {
       'Slowest',
       'The attempts that took longest.',
       ['Time', 'Worker', 'Began after', 'Task'],
-      run.slowest.map(({ lane, from, to, task, host }) => [
+      run.slowest.map(({ lane, from, to, task }) => [
         duration(to - from),
-        `${lane + 1}${onHost(host)}`,
+        `${lane + 1}`,
         duration(from),
         element('code', '', task),
       ]),
