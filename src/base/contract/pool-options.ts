@@ -491,7 +491,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
   readonly resultBytes?: number | undefined;
   /**
    * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
-   * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes and hosts get copies. A task that
+   * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes get copies. A task that
    * has moved something has one attempt, whatever `retry` and `maxAttempts` say. It is called once, when the task is
    * queued. If it throws, the stream ends with that error. Default: all is copied.
    */

@@ -62,7 +62,6 @@ it.each(['signal', 'terminate'])('a delayed call counts as queued, until %s canc
 it.each([
   ['priority', Number.NaN],
   ['delay', -1],
-  ['on', ''],
   ['onProgress', 1],
 ])('refuses %s: %s', async (option, given) => {
   const { pool } = await open({ size: 1 });

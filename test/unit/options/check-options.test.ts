@@ -250,7 +250,7 @@ const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-olde
 const POOL_NAMES =
   'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, setupData, serializer, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, on, onProgress, onDropped, onInterrupted, onOutcome, payload';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, onProgress, onDropped, onInterrupted, onOutcome, payload';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -529,7 +529,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, on, onProgress',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -540,7 +540,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, on, onProgress: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);
