@@ -1,16 +1,13 @@
-// The build: `npm run build`. Each object below is a configuration of Rolldown. docs/internals/decisions.md has the reasons: 20 and 35.
-import { readFileSync, rmSync } from 'node:fs';
+// The build: `npm run build`. Each object below is a Rolldown configuration. See "The package" in docs/internals/decisions.md.
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { build } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
-import { commonJs } from './bundling/commonjs.mjs';
 import { includeExamples, typesForImport } from './bundling/declarations.mjs';
-import { licences } from './bundling/licences.mjs';
-import { asciiOnly, builtinsWithoutImport, partsOfRxjs } from './bundling/quick-start.mjs';
 import { pageAsText } from './bundling/report-page.mjs';
 
-const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
-const PEERS = [...Object.keys(peerDependencies), 'threads/observable'];
+const { exports, imports, dependencies, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+const PACKAGES = Object.keys({ ...dependencies, ...peerDependencies }).map((name) => new RegExp(`^${name}(/|$)`));
 const ENTRIES = Object.values(exports).flatMap((entry) => (entry.default ? basename(entry.default, '.js') : []));
 const sources = (names) => Object.fromEntries(names.map((name) => [name, `src/${name}.ts`]));
 
@@ -21,29 +18,35 @@ const READABLE = {
 };
 const COMMON = {
   transform: { target: 'es2022' },
-  experimental: { attachDebugInfo: 'none' },
+  external: PACKAGES,
+  treeshake: { moduleSideEffects: false },
   checks: { pluginTimings: false },
   onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
 };
-/** `imports` in package.json leads bundlers to the optional packages, and Node to files that say what to install. */
-const NODE = { ...COMMON, platform: 'node', external: [...PEERS, '#opentelemetry', /^#nats-/] };
+const NODE = { ...COMMON, platform: 'node' };
 /** Chunks are as deep in the package as their sources, so `../../../package.json` is right in both. */
-const NODE_OUTPUT = { ...READABLE, dir: 'dist/node', chunkFileNames: 'chunks/[name].js' };
+const ESM = { ...READABLE, dir: 'dist/node', chunkFileNames: 'chunks/[name].js' };
+const COMMONJS = {
+  ...READABLE,
+  format: 'cjs',
+  strict: true,
+  dir: 'dist/commonjs',
+  entryFileNames: '[name].cjs',
+  chunkFileNames: 'chunks/[name].cjs',
+  // On Node 20, @vercel/nft ignores the `module-sync` condition. This makes it also copy the file that Node loads.
+  postFooter: ({ isEntry, name }) => (isEntry ? `require("node:path").join(__dirname, "../node/${name}.js");` : ''),
+};
+
+const MAIN_ENTRIES = sources(ENTRIES.filter((name) => name !== 'worker'));
+/** This module must run before threads.js is loaded. Inside another chunk, it would run after that chunk's imports. */
+const MAIN_CHUNKS = { groups: [{ name: 'earlier-listeners', test: /earlier-listeners\.ts$/ }] };
 
 /**
  * Tools that copy only the needed files, such as Nitro, do not look into worker files. This makes them copy what those import.
  * They follow a constant. Parcel does not, which is good: it would make a bundle of that file, and break the workers.
  */
-const NAME_THE_WORKER = `const importedByWorkers = "../worker.js";
+const NAME_THE_WORKER = `const importedByWorkers = "./worker.js";
 if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ importedByWorkers, import.meta.url);`;
-
-/** No chunk has side effects, so a user's bundler would warn of an import without names. */
-const NO_BARE_IMPORTS = {
-  name: 'no-bare-imports',
-  generateBundle(_, bundle) {
-    for (const chunk of Object.values(bundle)) chunk.code &&= chunk.code.replace(/^import "\.[^"]+";\n/gm, '');
-  },
-};
 
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />';
 
@@ -68,7 +71,6 @@ const PARTS = [
         clearTimeout: [resolve('scripts/threads-js/no-timers.mjs'), 'clearTimeout'],
       },
     },
-    plugins: [licences()],
     output: { ...READABLE, dir: 'dist/threads-js' },
   })),
 
@@ -86,48 +88,34 @@ const PACKAGE = [
   {
     ...NODE,
     input: {
-      ...sources(ENTRIES.filter((name) => name !== 'worker')),
+      ...MAIN_ENTRIES,
       'command/rearguard': 'src/addons/command/rearguard.ts',
       'peers/opentelemetry': 'src/addons/monitor/otel/installed-api.ts',
       'peers/nats-client': 'src/addons/nats/client/installed-client.ts',
       'peers/nats-jetstream': 'src/addons/nats/client/installed-jetstream.ts',
     },
-    resolve: { alias: { 'cli-cursor': resolve('scripts/bundling/no-cursor.mjs') } },
-    plugins: [licences(), builtinsWithoutImport(), asciiOnly(), partsOfRxjs([licences()]), commonJs()],
-    output: {
-      ...NODE_OUTPUT,
-      postFooter: ({ name }) => (name === 'pool' ? NAME_THE_WORKER : ''),
-      // A program starts faster with a few files. The first group is what a command needs to print its help.
-      codeSplitting: {
-        groups: [
-          { name: 'base', test: /[\\/](error-classes|closest-name)\.ts$/ },
-          { name: 'pool', test: /src[\\/]index\.ts$/ },
-          // It must run before threads.js is loaded.
-          { name: 'earlier-listeners', test: /earlier-listeners\.ts$/ },
-          { name: 'report-page', test: /dist[\\/]report[\\/]page\.js$/ },
-        ],
-      },
-    },
+    // `imports` in package.json leads bundlers to the optional packages, and Node to files that say what to install.
+    external: [...PACKAGES, ...Object.keys(imports)],
+    output: { ...ESM, codeSplitting: MAIN_CHUNKS, postFooter: ({ name }) => (name === 'index' ? NAME_THE_WORKER : '') },
   },
 
   // Workers share no state with the pool, and start fastest from one file. A worker process loads a second one.
   // These two share no chunk either: Parcel would run it too early.
-  ...[sources(['worker']), { 'process/pool-pipe': 'src/platform/node/process/pool-pipe.ts' }].map((input) => ({
-    ...NODE,
-    input,
-    external: ['./process/pool-pipe.js'],
-    makeAbsoluteExternalsRelative: false,
-    plugins: [licences(), builtinsWithoutImport(), asciiOnly(), commonJs()],
-    output: NODE_OUTPUT,
-  })),
-
-  // The entry of workers that do not call `exposeSolver`. It finds worker.js beside itself.
   {
     ...NODE,
-    input: { loader: 'src/platform/node/loader/loader.ts' },
-    plugins: [licences(), builtinsWithoutImport(), asciiOnly()],
-    output: NODE_OUTPUT,
+    input: sources(['worker']),
+    external: [...PACKAGES, './process/pool-pipe.js'],
+    makeAbsoluteExternalsRelative: false,
+    output: ESM,
   },
+  { ...NODE, input: { 'process/pool-pipe': 'src/platform/node/process/pool-pipe.ts' }, output: ESM },
+
+  // The entry of workers that do not call `exposeSolver`. It finds worker.js beside itself.
+  { ...NODE, input: { loader: 'src/platform/node/loader/loader.ts' }, output: ESM },
+
+  // Programs that cannot require an ES module, such as tests in Jest.
+  { ...NODE, input: MAIN_ENTRIES, output: { ...COMMONJS, codeSplitting: MAIN_CHUNKS } },
+  { ...NODE, input: sources(['worker']), output: { ...COMMONJS, chunkFileNames: 'chunks/worker-[name].cjs' } },
 
   // Pages and their workers.
   {
@@ -135,16 +123,9 @@ const PACKAGE = [
     input: sources(['index', 'worker', 'testing', 'otel', 'threads']),
     platform: 'neutral',
     tsconfig: 'scripts/bundling/tsconfig.browser.json',
-    external: [...PEERS, '#opentelemetry'],
-    plugins: [licences(), NO_BARE_IMPORTS],
+    external: [...PACKAGES, '#opentelemetry'],
     output: {
       ...READABLE,
-      // Shorter expressions. Names and lines stay.
-      minify: {
-        mangle: false,
-        compress: { target: 'es2022', keepNames: { function: true, class: true } },
-        codegen: { removeWhitespace: false },
-      },
       dir: 'dist/browser',
       chunkFileNames: 'chunks/[name].js',
       paths: { '#opentelemetry': '@opentelemetry/api' },
@@ -155,7 +136,7 @@ const PACKAGE = [
   {
     ...COMMON,
     input: sources(ENTRIES),
-    external: [...PEERS, /^node:/],
+    external: [...PACKAGES, /^node:/],
     plugins: [includeExamples(), dts({ emitDtsOnly: true, sourcemap: false }), typesForImport()],
     output: {
       dir: 'dist/types',
@@ -170,3 +151,4 @@ const PACKAGE = [
 
 rmSync('dist', { recursive: true, force: true });
 for (const configurations of [PARTS, PACKAGE]) await Promise.all(configurations.map((each) => build(each)));
+writeFileSync('dist/LICENSES.txt', `threads.js\n\n${readFileSync('node_modules/threads/LICENSE', 'utf8')}`);

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { openPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -12,9 +11,4 @@ it('a worker that solves tasks loads neither node:perf_hooks nor node:v8', async
   const loaded = await pool.run(2);
   await pool.close();
   expect(loaded.filter((name) => /perf|v8/.test(name))).toEqual([]);
-});
-
-it.each(['worker.js', 'loader.js', 'chunks/pool.js'])('V8 can keep %s with one byte for each character', (file) => {
-  const code = readFileSync(new URL(`../../dist/node/${file}`, import.meta.url), 'utf8');
-  expect(code.match(/\P{ASCII}/gu)).toBeNull();
 });

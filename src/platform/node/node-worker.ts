@@ -1,6 +1,5 @@
 import { realpathSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import { nextTick } from 'node:process';
 import { setInterval } from 'node:timers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import {
@@ -81,6 +80,9 @@ export function heapLimitMb(): number | undefined {
 
 /** Runs `work` after the messages that have arrived. */
 export const later: (work: () => void) => void = afterMessages;
+
+// Read at load, because a solver may install fake timers.
+const { nextTick } = process;
 
 /** Runs `work` when no microtask is left. */
 export const afterMicrotasks = (work: () => void): void => void Promise.resolve().then(() => nextTick(work));

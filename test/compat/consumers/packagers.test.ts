@@ -128,6 +128,18 @@ describe.concurrent('a pool runs', () => {
     expect(await run(process.execPath, ['needed-files/main.js'], folder)).toBe('4 9');
   });
 
+  it('where only the files are copied that a CommonJS program needs', async () => {
+    for (const file of ['mission.cjs', 'solve.worker.mjs']) {
+      cpSync(join(ROOT, 'test/compat/package/consumer', file), join(home, file));
+    }
+    const files = await runWith('Node 20', 'nft print mission.cjs', home);
+    const folder = join(alone, 'needed-by-commonjs');
+    for (const file of files.split('\n').filter((line) => /^\S+\.\w+$/.test(line))) {
+      cpSync(join(home, file), join(folder, file));
+    }
+    expect(await runWith('Node 20', 'node mission.cjs', folder)).toBe('1 4 9');
+  });
+
   it('with the packages of pnpm', async () => {
     const project = makeProject(home, join(alone, 'pnpm'));
     await run('pnpm', ['install', '--prefer-offline', '--no-frozen-lockfile'], project);

@@ -4,7 +4,8 @@ import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { build as buildForNode } from 'esbuild';
+import { build as esbuild } from 'esbuild';
+import ts from 'typescript';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from '../../support/programs.js';
@@ -105,8 +106,8 @@ describe('the package', () => {
     expect(needed.filter((path) => !packed.includes(path))).toEqual([]);
     const expected = [
       /^(LICENSE|package\.json|[A-Z]+\.md)$/,
-      /^dist\/(node|browser)\/.*\.c?js$/,
-      /^dist\/commonjs\/(\w+\.cjs|edits\.json)$/,
+      /^dist\/(node|browser)\/.*\.js$/,
+      /^dist\/commonjs\/.*\.cjs$/,
       /^dist\/types\/.*\.d\.c?ts$/,
       /^dist\/LICENSES\.txt$/,
       /^worker\/package\.json$/,
@@ -114,9 +115,29 @@ describe('the package', () => {
     expect(packed.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);
   });
 
-  test.each(['threads', 'rxjs', 'tslib', 'log-update'])('has the licence of %s, which is in its bundles', (name) =>
-    expect(readInstalled('dist/LICENSES.txt')).toMatch(new RegExp(`^${name} \\d`, 'm')),
-  );
+  test('bundles no third-party code except threads.js, and has its licence', () => {
+    // Rolldown writes the path of each module in a comment above its code.
+    const modules = packed
+      .filter((path) => /\.c?[jt]s$/.test(path))
+      .flatMap((path) => [...readInstalled(path).matchAll(/^\/\/(?:#region)? (\S+\/\S+)$/gm)].map(([, id = '']) => id));
+    const prebuilt = ['spawn', 'expose'].map((name) => readFileSync(join(ROOT, `dist/threads-js/${name}.js`), 'utf8'));
+    const packages = [...modules, ...prebuilt].join('\n').match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+/g);
+    expect(modules).toContain('src/base/errors/error-classes.ts');
+    expect([...new Set(packages)]).toEqual(['threads']);
+    expect(readInstalled('dist/LICENSES.txt')).toMatch(/^threads\.js\n.*Permission is hereby granted/s);
+  });
+
+  test('imports all of its dependencies, and no undeclared package or private module', () => {
+    const { dependencies, peerDependencies, imports } = JSON.parse(readInstalled('package.json'));
+    const declared = [...Object.keys({ ...dependencies, ...peerDependencies, ...imports }), 'threads/observable'];
+    const imported = packed
+      .filter((path) => /\.c?[jt]s$/.test(path))
+      .flatMap((path) => ts.preProcessFile(readInstalled(path), true, true).importedFiles)
+      .map(({ fileName }) => fileName)
+      .filter((name) => !name.startsWith('.') && !isBuiltin(name));
+    expect(imported.filter((name) => !declared.includes(name))).toEqual([]);
+    expect(Object.keys(dependencies).filter((name) => !imported.includes(name))).toEqual([]);
+  });
 
   test('runs nothing when it is installed, and npm has nothing to say about it', async () => {
     const fresh = mkdtempSync(join(home, 'fresh-'));
@@ -181,7 +202,7 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
 
   test('a stack has the names of functions, and leads to short lines', async () => {
     const stack = await node(...options, 'stack.mjs', how);
-    const frames = [...stack.matchAll(/at (\S+) \(file:.*\/node_modules\/rearguard\/(.+):(\d+):\d+\)/g)];
+    const frames = [...stack.matchAll(/at (?:Object\.)?(\S+) \(.*\/node_modules\/rearguard\/(.+):(\d+):\d+\)/g)];
     expect(frames.map(([, name]) => name)).toEqual(expect.arrayContaining(['refusal', 'openPool']));
     const lines = frames.map(([, , path = '', line]) => readInstalled(path).split('\n')[Number(line) - 1] ?? '');
     expect(lines[0]).toContain('new OptionError(');
@@ -191,6 +212,14 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
 
 test('import and require give the same classes, and the Observable is that of the program', async () => {
   expect(await node('one-copy.mjs')).toBe('true true true');
+});
+
+// Without `require` of ES modules, these load both builds of the package.
+test.each([
+  ['import', 'solve.worker.cjs'],
+  ['require', 'solve.worker.mjs'],
+])('a pool loaded with %s runs %s in a thread and in a process', async (how, worker) => {
+  expect(await node('--no-experimental-require-module', 'mixed-formats.mjs', how, worker)).toBe('9\n9');
 });
 
 describe('without the packages that an optional part needs', () => {
@@ -213,7 +242,7 @@ describe('without the packages that an optional part needs', () => {
   });
 
   test('a bundle for Node includes them', async () => {
-    const { metafile } = await buildForNode({
+    const { metafile } = await esbuild({
       stdin: { contents: `export * from 'rearguard/otel'; export * from 'rearguard/nats';`, resolveDir: home },
       bundle: true,
       write: false,
@@ -226,7 +255,7 @@ describe('without the packages that an optional part needs', () => {
     for (const name of ['@opentelemetry/api', '@nats-io/transport-node', '@nats-io/jetstream']) {
       expect(included).toContain(`node_modules/${name}/`);
     }
-    expect(included).not.toMatch(/require-packages|peers\/(opentelemetry|nats-|rxjs\.cjs)/);
+    expect(included).not.toMatch(/require-packages|peers\/(opentelemetry|nats-)/);
   });
 });
 
@@ -287,6 +316,17 @@ describe.concurrent('a TypeScript consumer that checks its libraries', () => {
 });
 
 describe('a browser bundle', () => {
+  test.each([
+    ['exposeSolver', 'SolverRuntime', 'SchedulerRuntime'],
+    ['exposeScheduler', 'SchedulerRuntime', 'SolverRuntime'],
+  ])('of %s has %s, but not %s', async (name, used, unused) => {
+    const stdin = { contents: `export { ${name} } from 'rearguard/worker';`, resolveDir: home };
+    const { outputFiles, warnings } = await esbuild({ stdin, bundle: true, write: false, format: 'esm' });
+    expect(warnings).toEqual([]);
+    expect(outputFiles[0]?.text).toContain(used);
+    expect(outputFiles[0]?.text).not.toContain(unused);
+  });
+
   test.each(['browser.js', 'browser.worker.js'])('of %s needs nothing of Node', async (input) => {
     const wanted: string[] = [];
     const modules: string[] = [];

@@ -110,9 +110,14 @@ it('starts no timer and leaves no listener in the process, whether or not the th
   startTimer.mockRestore();
 });
 
-it.each(['spawn', 'expose'])('needs neither the process nor packages nor generated code to %s', (name) => {
-  const text = readFileSync(new URL(`../../../dist/threads-js/${name}.js`, import.meta.url), 'utf8');
-  const code = text.replace(/^\s*\/\/.*$/gm, '');
-  expect(code).toContain('exposed');
-  expect(code.match(/\b(process|require|import|eval|Function|setTimeout|setInterval|globalThis|global)\b/g)).toBeNull();
-});
+it.each(['spawn', 'expose'])(
+  'needs neither the process nor generated code nor any package but observable-fns to %s',
+  (name) => {
+    const text = readFileSync(new URL(`../../../dist/threads-js/${name}.js`, import.meta.url), 'utf8');
+    const code = text.replace(/^\s*\/\/.*$/gm, '').replace(/^import .* from "observable-fns";$/m, '');
+    expect(code).toContain('exposed');
+    expect(
+      code.match(/\b(process|require|import|eval|Function|setTimeout|setInterval|globalThis|global)\b/g),
+    ).toBeNull();
+  },
+);

@@ -130,6 +130,19 @@ describe('the board', () => {
     expect(plain.written.join('')).not.toMatch(/\u001b\[[\d;]*m/);
   });
 
+  it.each([
+    [24, 5],
+    [3, 2],
+  ])('on a screen of %d rows, draws %d and erases as many', (rows, drawn) => {
+    const to = screen({ isTTY: true, columns: 80, rows });
+    shown(to, { details: () => 'two\nlines' });
+    vi.advanceTimersByTime(160);
+    const [first = '', second = ''] = to.written;
+    expect(first.split('\n').length - 1).toBe(drawn);
+    expect(first).not.toContain('\u001b[1A');
+    expect(second.split('\u001b[1A').length - 1).toBe(drawn);
+  });
+
   it('never hides the cursor', () => {
     const to = terminal(80);
     const { progress } = shown(to);

@@ -1,11 +1,10 @@
-import { createLogUpdate } from 'log-update';
-
 /** Where progress is shown: a terminal, or any other object that text can be written to. */
 export interface ProgressScreen {
   /** Writes text. */
   write(text: string): unknown;
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;
+  readonly rows?: number | undefined;
   /**
    * Whether colours are supported, as `tty.WriteStream.hasColors` tells, which respects `NO_COLOR` and `FORCE_COLOR`.
    */
@@ -44,13 +43,31 @@ const log = (write: (text: string) => void): Surface => ({
   clear: () => undefined,
 });
 
+const ERASE_LINE = '\u001b[2K';
+const CURSOR_UP = '\u001b[1A';
+const CURSOR_TO_START = '\u001b[G';
+const WRAP_OFF = '\u001b[?7l';
+const WRAP_ON = '\u001b[?7h';
+
+/** Erases the row of the cursor and `count` rows above it. */
+const eraseRows = (count: number): string =>
+  count === 0 ? '' : ERASE_LINE + (CURSOR_UP + ERASE_LINE).repeat(count) + CURSOR_TO_START;
+
+/** The cursor stays visible, because a process that is killed could not restore it. */
 function terminal(screen: ProgressScreen, write: (text: string) => void): Surface {
-  // The cursor stays visible, because a process that is killed could not restore it.
-  const update = createLogUpdate(screen as never, { showCursor: true });
   let drawn: readonly string[] = [];
+  let visibleRows = 0;
   const draw = (lines: readonly string[]): void => {
+    // Rows that scroll off the screen or wrap could not be erased. The cursor needs a row of its own.
+    const height = Math.max((screen.rows || 24) - 1, 1);
+    const rows = lines.flatMap((line) => line.split('\n')).slice(0, height);
+    write(eraseRows(visibleRows) + WRAP_OFF + rows.join('\n') + WRAP_ON);
     drawn = lines;
-    update(lines.join('\n'));
+    visibleRows = rows.length;
+  };
+  const clear = (): void => {
+    if (visibleRows > 0) screen.write(eraseRows(visibleRows));
+    visibleRows = 0;
   };
   return {
     isLive: true,
@@ -59,14 +76,14 @@ function terminal(screen: ProgressScreen, write: (text: string) => void): Surfac
     columns: () => Math.max((screen.columns ?? 80) - 1, 1),
     draw,
     print(text) {
-      update.clear();
+      clear();
       write(text);
       if (drawn.length > 0) draw(drawn);
     },
     leave() {
       drawn = [];
-      update.done();
+      visibleRows = 0;
     },
-    clear: () => update.clear(),
+    clear,
   };
 }

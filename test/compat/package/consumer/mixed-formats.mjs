@@ -1,0 +1,10 @@
+// Prints the result of a task in a thread and in a process: `node mixed-formats.mjs import|require <worker file>`.
+import { createRequire } from 'node:module';
+
+const [how, worker] = process.argv.slice(2);
+const { openPool } = how === 'require' ? createRequire(import.meta.url)('rearguard') : await import('rearguard');
+for (const isolation of ['thread', 'process']) {
+  const pool = openPool(new URL(worker, import.meta.url), { size: 1, isolation });
+  console.log(await pool.run(3));
+  await pool.close();
+}

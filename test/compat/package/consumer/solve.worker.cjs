@@ -1,0 +1,3 @@
+const { exposeSolver } = require('rearguard/worker');
+
+exposeSolver((n) => n * n);
