@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { OptionError, RearguardError } from '../../base/errors/error-classes.js';
 import { UsageError } from './command-line.js';

@@ -1,5 +1,4 @@
 #!/usr/bin/env node
-import process from 'node:process';
 import { closestName } from '../../platform/node/closest-name.js';
 import { packageVersion } from './command-line.js';
 

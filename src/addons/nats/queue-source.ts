@@ -1,4 +1,3 @@
-import process from 'node:process';
 import type { JsMsg } from '@nats-io/jetstream';
 import { warn } from '#platform';
 import type { Outcome } from '../../base/contract/outcome.js';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { setImmediate, setTimeout } from 'node:timers';
 
 /** Runs `work` in the next turn of the event loop, after messages that have arrived. Deno calls back `setImmediate` many times before it receives a message, but a timer only once. */

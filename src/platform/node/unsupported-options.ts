@@ -1,5 +1,3 @@
-import process from 'node:process';
-
 const REPLACE_INSTEAD = 'use recycle: { aboveHeapMb }, which replaces a worker whose heap grows';
 
 type Option = 'resourceLimits' | 'execArgv' | 'env' | 'isolation' | 'logs';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { types } from 'node:util';
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { TransferList } from '../../base/contract/transfer-list.js';

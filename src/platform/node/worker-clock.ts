@@ -1,5 +1,3 @@
-import process from 'node:process';
-
 const { hrtime, versions } = process;
 const isNode = !versions.bun && !versions.deno;
 

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import type { PoolOptions } from '../../base/contract/pool-options.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { asGiven } from '../../base/interop/pollution.js';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { getEnvironmentData, setEnvironmentData, type TransferListItem, Worker } from 'node:worker_threads';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';

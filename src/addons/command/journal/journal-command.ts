@@ -1,5 +1,4 @@
 import { Buffer } from 'node:buffer';
-import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';

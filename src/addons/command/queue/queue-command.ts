@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import process from 'node:process';
 import type { NatsQueue } from '../../nats/queue-types.js';
 import { asText, UsageError, wholeNumber } from '../command-line.js';
 import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';

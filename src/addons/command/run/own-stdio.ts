@@ -2,7 +2,6 @@
 // threads goes on in a second process. There, descriptor 0 is empty and 1 is standard error. Tasks and results have other
 // numbers, which no program inherits and no logger knows.
 import { createReadStream, existsSync, fstatSync, writeFileSync } from 'node:fs';
-import process from 'node:process';
 import type { Readable, Writable } from 'node:stream';
 import { setImmediate } from 'node:timers';
 import { UsageError } from '../command-line.js';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { RearguardError, SpawnError } from '../../../base/errors/error-classes.js';
 import { UsageError } from '../command-line.js';
 import { withOwnStdio } from './own-stdio.js';

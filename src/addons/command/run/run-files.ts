@@ -1,5 +1,4 @@
 import { type BigIntStats, fstatSync, rmSync, statSync } from 'node:fs';
-import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { realPath } from '../../journal/real-path.js';
 import { UsageError } from '../command-line.js';

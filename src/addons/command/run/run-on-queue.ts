@@ -1,4 +1,3 @@
-import process from 'node:process';
 import type { WorkerPoolOptions } from '../../../base/contract/pool-options.js';
 import { openNatsQueue } from '../../nats/open-nats-queue.js';
 import type { QueueMessage } from '../../nats/queue-types.js';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import type { WorkerPool } from '../../../pool/extension.js';
 import { type Progress, showProgress } from '../../monitor/terminal/show-progress.js';
 import type { OutputFile } from './output-files.js';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { filter, firstValueFrom, lastValueFrom, take } from 'rxjs';
 import type { SolveOptions, WorkerPoolOptions } from '../../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';

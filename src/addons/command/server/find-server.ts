@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, isAbsolute, join } from 'node:path';
-import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { checkServerVersion, LEAST_VERSION } from '../../nats/server-version.js';

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { asText, type ListenAddress, listenAddress, UsageError } from '../command-line.js';

@@ -1,5 +1,4 @@
 import { isAbsolute, relative } from 'node:path';
-import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { TaskError } from '../../../base/errors/error-classes.js';
 

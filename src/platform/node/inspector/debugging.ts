@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { warnOnce } from '../process-warnings.js';
 import { attempt, type Flag, nameOf, parseFlags, toFlags } from '../start/flag-paths.js';
 import type { Surroundings } from '../start/surroundings.js';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /** Flags that V8 prefers to the limits of a worker. */

@@ -1,5 +1,4 @@
 import type { Session } from 'node:inspector';
-import process from 'node:process';
 
 /** Sends a command of the Chrome DevTools Protocol to a worker. Resolves with its result. */
 export type SendCommand = <R>(method: string, params?: object) => Promise<R>;

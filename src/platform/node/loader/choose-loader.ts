@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import type { ThreadOptions } from '../../platform-types.js';
 import { warnOnce } from '../process-warnings.js';

@@ -1,5 +1,3 @@
-import process from 'node:process';
-
 /** The key in the environment data under which the loader of a thread finds the URL of its file. A process gets an argument. */
 export const FILE = 'rearguard.file';
 

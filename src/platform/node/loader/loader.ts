@@ -2,7 +2,6 @@
 import { writeSync } from 'node:fs';
 import { createRequire, Module } from 'node:module';
 import { extname } from 'node:path';
-import process from 'node:process';
 import { setImmediate, setTimeout } from 'node:timers';
 import { fileURLToPath } from 'node:url';
 import { getEnvironmentData, isMainThread, parentPort } from 'node:worker_threads';

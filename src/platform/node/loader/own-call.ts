@@ -1,5 +1,4 @@
 import { readFileSync, realpathSync } from 'node:fs';
-import process from 'node:process';
 import { attempt } from '../start/flag-paths.js';
 import { isHelper } from './file-text.js';
 

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { dropThreadsJsListeners, isThreadsJsEvent } from '../../../base/interop/threads-js-listeners.js';
 
 /**

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { registeredSerializers, type Serializers } from '../../../base/interop/threads-js-serializers.js';
 import { attempt } from '../start/flag-paths.js';
 

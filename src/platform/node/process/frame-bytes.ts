@@ -1,5 +1,4 @@
 import { Buffer } from 'node:buffer';
-import process from 'node:process';
 import { Deserializer, deserialize, Serializer, serialize } from 'node:v8';
 
 /** Each message begins with its length after these bytes, in 4 bytes, and how it is written, in one. */

@@ -1,5 +1,3 @@
-import process from 'node:process';
-
 /** The descriptors that a worker process inherits, besides those of its standard streams. */
 export const DOWN = 3;
 /** Separate from `DOWN`, so that a worker can write at once although it reads without waiting. */

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { EMPTY_HEADER } from './frame-bytes.js';
 import { LIFELINE, MARK, UP } from './pipe-descriptors.js';
 
@@ -37,7 +36,6 @@ new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
 const preload = (isProgram: boolean, waits: boolean): string => `
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
-import process from 'node:process';
 import { serialize } from 'node:v8';
 import { isMainThread, Worker } from 'node:worker_threads';
 

@@ -1,5 +1,4 @@
 import { constants } from 'node:os';
-import process from 'node:process';
 import type { Signals } from '../../platform-types.js';
 
 const UNSTOPPABLE: readonly string[] = ['SIGKILL', 'SIGSTOP'];

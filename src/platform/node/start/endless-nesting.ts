@@ -1,5 +1,4 @@
 import { realpathSync } from 'node:fs';
-import process from 'node:process';
 import { getEnvironmentData, isMainThread, threadId } from 'node:worker_threads';
 import { OptionError } from '../../../base/errors/error-classes.js';
 import { currentLoader } from '../loader/loader-mark.js';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import type { ThreadOptions } from '../../platform-types.js';
 import { type Flag, nameOf, parseFlags, printFlags } from './flag-paths.js';

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
-import process from 'node:process';
 import type { Origin, ThreadOptions } from '../../platform-types.js';
 import {
   anchored,
