@@ -1,6 +1,6 @@
 // The build: `npm run build`. Each object below is a Rolldown configuration. See "The package" in docs/internals/decisions.md.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, resolve } from 'node:path';
+import { basename, relative, resolve } from 'node:path';
 import { build } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 import { includeExamples, typesForImport } from './bundling/declarations.mjs';
@@ -150,5 +150,9 @@ const PACKAGE = [
 ];
 
 rmSync('dist', { recursive: true, force: true });
-for (const configurations of [PARTS, PACKAGE]) await Promise.all(configurations.map((each) => build(each)));
+const bundles = [];
+for (const stage of [PARTS, PACKAGE]) bundles.push(...(await Promise.all(stage.map((each) => build(each)))));
+// Not published. The package test checks this list for third-party code.
+const modules = bundles.flatMap(({ output }) => output).flatMap(({ moduleIds = [] }) => moduleIds);
+writeFileSync('dist/modules.txt', modules.map((id) => relative('.', id).replaceAll('\\', '/')).join('\n'));
 writeFileSync('dist/LICENSES.txt', `threads.js\n\n${readFileSync('node_modules/threads/LICENSE', 'utf8')}`);

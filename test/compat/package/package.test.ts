@@ -116,12 +116,8 @@ describe('the package', () => {
   });
 
   test('bundles no third-party code except threads.js, and has its licence', () => {
-    // Rolldown writes the path of each module in a comment above its code.
-    const modules = packed
-      .filter((path) => /\.c?[jt]s$/.test(path))
-      .flatMap((path) => [...readInstalled(path).matchAll(/^\/\/(?:#region)? (\S+\/\S+)$/gm)].map(([, id = '']) => id));
-    const prebuilt = ['spawn', 'expose'].map((name) => readFileSync(join(ROOT, `dist/threads-js/${name}.js`), 'utf8'));
-    const packages = [...modules, ...prebuilt].join('\n').match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+/g);
+    const modules = readFileSync(join(ROOT, 'dist/modules.txt'), 'utf8');
+    const packages = modules.match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+/g);
     expect(modules).toContain('src/base/errors/error-classes.ts');
     expect([...new Set(packages)]).toEqual(['threads']);
     expect(readInstalled('dist/LICENSES.txt')).toMatch(/^threads\.js\n.*Permission is hereby granted/s);
