@@ -1,4 +1,4 @@
-// The first tier, `npm test`. It needs no network and nothing but `npm ci`, and is the same on every machine.
+// `npm test`. It needs no network and nothing but `npm ci`, and is the same on every machine.
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
@@ -32,8 +32,6 @@ export default defineConfig({
     maxWorkers: Math.max(4, availableParallelism() - 1),
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    // Each process that starts would read these certificates, which takes as long as the rest of its start.
-    env: { NODE_EXTRA_CA_CERTS: '' },
     // Each project compiles the sources again, and each process loads them again. So there are few of both.
     isolate: false,
     projects: [

@@ -1,4 +1,4 @@
-// Installs what the projects of `npm run test:compat` need, about 3.5 GB for all. That command calls this, too.
+// Installs what the projects of `npm run test:e2e` and `test:release` need, about 3.5 GB for all. Both call this.
 //   node test/compat/install.mjs [PROJECT…]
 // To change a version: edit the package.json, then in its folder `npm install --package-lock-only` and scripts/complete-lock.mjs.
 import { execFile, spawnSync } from 'node:child_process';
@@ -16,11 +16,12 @@ const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const NEEDS = {
   addons: { packages: ['addons'] },
   brokers: { system: ['rabbitmq-server', 'redis-server', 'postgresql'] },
-  browser: { system: ['chromium', 'firefox'] },
+  chromium: { system: ['chromium'] },
   clients: { packages: ['clients'] },
   consumers: { packages: ['consumers', 'runtimes'], system: ['linux', 'chromium'] },
   docs: {},
   examples: { system: ['redis-server', 'jq'] },
+  firefox: { system: ['firefox'] },
   frameworks: { packages: ['runtimes'], apps: APPS, system: ['linux', 'chromium'] },
   package: {},
   runtimes: { packages: ['runtimes'], system: ['linux'] },
@@ -51,7 +52,8 @@ const needed = (projects, kind) => [...new Set(projects.flatMap((name) => NEEDS[
 /** Vitest calls this before the tests. */
 export async function setup(project) {
   if (!project.isRootProject()) return;
-  const projects = project.vitest.projects.map(({ name }) => name);
+  const projects = project.vitest.projects.map(({ name }) => name).filter((name) => Object.hasOwn(NEEDS, name));
+  if (projects.length === 0) return;
   const missing = needed(projects, 'system').flatMap((name) => SYSTEM[name]() || []);
   if (missing.length > 0) throw plainError(`${missing.join('\n')}\nOr choose other tests, such as --project docs.`);
   await install(projects);

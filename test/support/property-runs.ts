@@ -1,6 +1,6 @@
 const { PROPERTY_RUNS = '0.1', PROPERTY_SEED } = process.env;
 
-/** Factor for the size of every property and of the explorer. `npm test` runs a tenth, and the deep tier sets 1. */
+/** Factor for the size of every property and of the explorer. `npm test` runs a tenth, and the release tests set 1. */
 const factor = Number(PROPERTY_RUNS);
 
 /** Only the full size is sure to meet every rare case. */

@@ -3,15 +3,16 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { TestProjectInlineConfiguration, TestUserConfig } from 'vitest/config';
 import { ProjectSequencer } from '../../scripts/test-sequencer.mjs';
+import { plainExports } from './plain-exports.js';
 
 export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url));
 
 /** The settings that all tiers share. `setup` installs what the tier needs. A file in which no test ends for `stuckMinutes` fails the run. */
 export const tier = (
   name: string,
-  { setup = '', stuckMinutes }: { setup?: string; stuckMinutes: number },
+  { setup = [], stuckMinutes }: { setup?: string[]; stuckMinutes: number },
 ): TestUserConfig => ({
-  globalSetup: ['test/support/temporary-root.ts', setup].filter(Boolean),
+  globalSetup: ['test/support/temporary-root.ts', ...setup],
   reporters: [
     join(ROOT, 'scripts/summary-reporter.mjs'),
     [join(ROOT, 'scripts/stuck-test-reporter.mjs'), { limitMs: stuckMinutes * 60_000 }],
@@ -20,9 +21,11 @@ export const tier = (
   sequence: { shuffle: true, sequencer: ProjectSequencer },
   expect: { poll: { timeout: 30_000 } },
   silent: 'passed-only',
+  // Reading these certificates doubles the startup time of every child process. Only npm needs them.
+  env: { NODE_EXTRA_CA_CERTS: '', CA_CERTS_FOR_NPM: process.env.NODE_EXTRA_CA_CERTS ?? '' },
 });
 
-/** The folders of `test` that the first tier runs. */
+/** The folders of `test` that `npm test` runs. */
 export const QUICK_FOLDERS: string[] = ['processes', 'integration', 'faults', 'contract', 'model', 'types', 'unit'];
 
 /** Finds test files by their text, so that nobody has to keep a list. */
@@ -41,27 +44,45 @@ export const NEED_OWN_PROCESS: string[] = filesWith(
 /** These files grow with `PROPERTY_RUNS`. */
 const SIZED = filesWith(/\/property-runs\.js'/);
 
-/** The first tier leaves these worlds of the explorer to the deep one. */
+/** Only the release tests explore these worlds. */
 export const LARGE_WORLDS = 'test/model/explorer-large.test.ts';
 
-/** A project for the deep tier: all properties and the explorer at full size, or larger if `PROPERTY_RUNS` says so. */
+type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
+
+/** A project that runs the built package with third-party software. By default it is a folder of `test/compat`. */
+export const compatProject = (name: string, options: ProjectOptions = {}): TestProjectInlineConfiguration => ({
+  extends: true,
+  test: {
+    name,
+    include: [`test/compat/${name}/**/*.test.ts`],
+    testTimeout: 600_000,
+    hookTimeout: 600_000,
+    expect: { poll: { timeout: 180_000 } },
+    ...options,
+  },
+});
+
+/** A project whose tests import `src`. They share processes, so that the sources are loaded only once. */
+export const sourceProject = (name: string, options: ProjectOptions): TestProjectInlineConfiguration => ({
+  extends: true,
+  plugins: [plainExports()],
+  test: { name, testTimeout: 120_000, hookTimeout: 120_000, isolate: false, ...options },
+});
+
+/** A project that runs the explorer or the property tests at full size, multiplied by `PROPERTY_RUNS`. */
 export function fullSize(name: 'explorer' | 'properties' | 'isolated'): TestProjectInlineConfiguration {
   const { PROPERTY_RUNS = '1' } = process.env;
   const explorer = [LARGE_WORLDS, 'test/model/explorer.test.ts'];
-  return {
-    extends: true,
-    test: {
-      name,
-      env: { PROPERTY_RUNS },
-      testTimeout: 600_000 * Number(PROPERTY_RUNS),
-      // The explorer throws most of its copies away at once.
-      ...(name === 'explorer'
-        ? { include: explorer, execArgv: ['--max-semi-space-size=64'] }
-        : {
-            include: SIZED.filter((file) => NEED_OWN_PROCESS.includes(file) === (name === 'isolated')),
-            exclude: explorer,
-            isolate: name === 'isolated',
-          }),
-    },
-  };
+  return sourceProject(name, {
+    env: { PROPERTY_RUNS },
+    testTimeout: 600_000 * Number(PROPERTY_RUNS),
+    // The explorer throws most of its copies away at once.
+    ...(name === 'explorer'
+      ? { include: explorer, execArgv: ['--max-semi-space-size=64'] }
+      : {
+          include: SIZED.filter((file) => NEED_OWN_PROCESS.includes(file) === (name === 'isolated')),
+          exclude: explorer,
+          isolate: name === 'isolated',
+        }),
+  });
 }

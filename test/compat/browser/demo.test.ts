@@ -4,7 +4,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { BrowserName } from '../../support/browsers.mjs';
 import { ROOT, type Served, serveExample } from './support/app.js';
-import { BROWSERS, startBrowser } from './support/browsers.js';
+import { BROWSER, startBrowser } from './support/browsers.js';
 
 /** With UPDATE_SCREENSHOTS the picture in docs/guides/browsers.md is taken anew; else the pictures only go to `build`. */
 const screenshotOf = ({ browser, isolated }: Way): string =>
@@ -16,7 +16,7 @@ interface Way {
   readonly browser: BrowserName;
   readonly isolated: boolean;
 }
-const ways: Way[] = BROWSERS.flatMap((name) => [true, false].map((isolated) => ({ browser: name, isolated })));
+const ways: Way[] = [true, false].map((isolated) => ({ browser: BROWSER, isolated }));
 
 let browser: Browser;
 let served: Served;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { BrowserName } from '../../support/browsers.mjs';
 import { type Served, serveExample, serveExampleDev } from './support/app.js';
-import { BROWSERS, startBrowser } from './support/browsers.js';
+import { BROWSER, startBrowser } from './support/browsers.js';
 
 const ways: [string, () => Promise<Served>][] = [
   ['from a build', () => serveExample('docs/snippets/vite', 'build/vite')],
@@ -11,7 +11,7 @@ const ways: [string, () => Promise<Served>][] = [
 test.each(ways)('the example of the guide counts the primes below a million, %s', async (_, serve) => {
   const served = await serve();
   try {
-    await Promise.all(BROWSERS.map((name) => countsPrimes(name, served)));
+    await countsPrimes(BROWSER, served);
   } finally {
     await served.close();
   }

@@ -5,7 +5,7 @@ import type { BrowserName } from '../../support/browsers.mjs';
 import { travelColumn } from '../../support/travel-table.js';
 import type { Scenarios } from './app/main.js';
 import { buildApp, bundlesOf, installApp, type Serving, serveDev, servePreview } from './support/app.js';
-import { BROWSERS, INSECURE_HOST, startBrowser } from './support/browsers.js';
+import { BROWSER, INSECURE_HOST, startBrowser } from './support/browsers.js';
 
 interface Variant extends Serving {
   readonly name: string;
@@ -22,9 +22,10 @@ const devServers = [
   { name: 'a dev server, not isolated', from: 'dev', isolated: false },
 ] as const;
 /** A dev server sends the same code to every browser, so one browser is enough for it. */
-const variants: Variant[] = BROWSERS.flatMap((browser, at) =>
-  [...builds, ...(at === 0 ? devServers : [])].map((way) => ({ ...way, browser })),
-);
+const variants: Variant[] = [...builds, ...(BROWSER === 'chromium' ? devServers : [])].map((way) => ({
+  ...way,
+  browser: BROWSER,
+}));
 
 const odd = (message: string) => expect.objectContaining({ name: 'Odd', message, code: 'ODD' });
 const lost = (reason: string, more = {}) =>
@@ -44,16 +45,15 @@ interface Outcome {
 }
 
 let built: string;
-const browsers = new Map<BrowserName, Browser>();
+let browser: Browser;
 /** The scenarios take long but need little of the processor, so some pages run at the same time. */
 const limit = pLimit(3);
 const reports = new Map<Variant, Promise<Map<string, Outcome>>>();
 
 beforeAll(async () => {
-  const started = BROWSERS.map(async (name) => browsers.set(name, await startBrowser(name)));
+  browser = await startBrowser(BROWSER);
   built = installApp('build');
   expect(await buildApp(built)).toEqual([]);
-  await Promise.all(started);
   for (const variant of variants) {
     const report = limit(() => runScenarios(variant));
     // The tests that await it report its error.
@@ -62,14 +62,14 @@ beforeAll(async () => {
   }
 });
 afterAll(async () => {
-  for (const browser of browsers.values()) await browser.close();
+  await browser?.close();
   await Promise.allSettled(reports.values());
 });
 
 /** Opens the page in one way, and runs each of its scenarios. */
 async function runScenarios(variant: Variant): Promise<Map<string, Outcome>> {
   // In a context of its own, with a cache of its own: the servers may have the same port, one after the other.
-  const context = await (browsers.get(variant.browser) as Browser).newContext();
+  const context = await browser.newContext();
   const served =
     variant.from === 'dev'
       ? await serveDev(installApp(variant.isolated ? 'dev-isolated' : 'dev'), variant)

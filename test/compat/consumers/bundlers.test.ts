@@ -151,7 +151,7 @@ describe('the dev server of Vite', () => {
   });
 });
 
-it('docs/guides/bundlers.md has the table: `npm run test:compat -- --project consumers --update`', async () => {
+it('docs/guides/bundlers.md has the table: `npm run test:release -- --project consumers --update`', async () => {
   const tested = BUNDLERS.map(({ name, folder, installed }) => {
     const manifest = new URL(`./${installed}/package.json`, import.meta.url);
     const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { version: string };

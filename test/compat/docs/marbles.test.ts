@@ -27,7 +27,7 @@ afterEach(() => {
 
 const DIAGRAMS = 'docs/marbles';
 
-/** What each diagram shows, done: `npm run test:compat -- --project docs --update` writes text and picture anew. */
+/** What each diagram shows, done: `npm run test:e2e -- --project docs --update` writes text and picture anew. */
 const diagrams: Record<string, (film: Film) => Promise<string>> = {
   ...referenceDiagrams,
 

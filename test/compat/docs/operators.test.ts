@@ -1,4 +1,4 @@
-// Makes the table of the guide "Pipelines". `npm run test:compat -- --project docs --update` writes it anew.
+// Makes the table of the guide "Pipelines". `npm run test:e2e -- --project docs --update` writes it anew.
 import { fileURLToPath } from 'node:url';
 import * as rxjs from 'rxjs';
 import { beforeAll, expect, it } from 'vitest';

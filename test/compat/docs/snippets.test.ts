@@ -16,7 +16,7 @@ const shown = new Set([
 ]);
 
 describe.each(PAGES)('%s', (page) => {
-  // `npm run test:compat -- --project docs --update` brings the page up to date.
+  // `npm run test:e2e -- --project docs --update` brings the page up to date.
   it('shows its examples as they are, and what they print', async () => {
     await expect(withFrameworks(await upToDate(read(page)))).toMatchFileSnapshot(fileURLToPath(new URL(page, root)));
   });

@@ -80,7 +80,7 @@ it('Deno needs only the permission to read files', async () => {
   expect(reports.filter(({ error }) => error)).toEqual([]);
 });
 
-it('docs/guides/runtimes.md shows what differs: `npm run test:compat -- --project runtimes --update`', async () => {
+it('docs/guides/runtimes.md shows what differs: `npm run test:release -- --project runtimes --update`', async () => {
   const abilities = await Promise.all(
     RUNTIMES.map(async ({ name }) => {
       const all = await Promise.all(withThreads.map((part) => runOf(name, part)));

@@ -26,11 +26,12 @@ const WITHOUT_FEATURES = `--disable-features=${[
 /** A name that leads here, from which nothing is a secure context. */
 export const INSECURE_HOST = 'insecure.test';
 
-export const BROWSERS: readonly BrowserName[] = ['chromium', 'firefox'];
+/** The browser of the tests that run in more than one. Each has its own Vitest project. */
+export const BROWSER = (process.env.TEST_BROWSER ?? 'chromium') as BrowserName;
 
 /** Starts a browser with an empty profile, which goes with it. Each of its contexts has a cache of its own. */
 export async function startBrowser(name: BrowserName): Promise<Browser> {
-  // Beside the other tiers, a browser may get a fifth of a processor. Then the 30 s of Playwright are too short.
+  // Beside other tests, a browser may get a fifth of a processor. Then the 30 s of Playwright are too short.
   return (await launch(name)).on('context', (context) => context.setDefaultTimeout(180_000));
 }
 

@@ -1,0 +1,20 @@
+// `npm run test:e2e`: the packed package, the docs and their examples, Chromium and a real NATS server.
+import { defineConfig } from 'vitest/config';
+import { alias } from '../vitest.config.js';
+import { compatProject, ROOT, sourceProject, tier } from './support/tiers.js';
+
+export default defineConfig({
+  root: ROOT,
+  resolve: { alias },
+  test: {
+    ...tier('e2e', { setup: ['test/compat/install.mjs', 'test/support/nats/download.ts'], stuckMinutes: 30 }),
+    maxWorkers: 3,
+    projects: [
+      compatProject('chromium', { include: ['test/compat/browser/*.test.ts'] }),
+      compatProject('package'),
+      sourceProject('nats', { include: ['test/nats/*.test.ts'], exclude: ['test/nats/chaos.test.ts'] }),
+      compatProject('docs', { include: ['{test/compat/docs,docs/snippets}/**/*.test.ts'] }),
+      compatProject('examples'),
+    ],
+  },
+});

@@ -1,0 +1,37 @@
+// `npm run test:release`: the compatibility matrix, chaos, and the explorer and property tests at full size.
+import { defineConfig } from 'vitest/config';
+import { alias } from '../vitest.config.js';
+import { CACHED_NEWEST } from './support/nats/nats-server.mjs';
+import { compatProject, fullSize, ROOT, sourceProject, tier } from './support/tiers.js';
+
+export default defineConfig({
+  root: ROOT,
+  resolve: { alias },
+  test: {
+    ...tier('release', {
+      setup: ['test/compat/install.mjs', 'test/support/nats/download.ts'],
+      stuckMinutes: 30 * Math.max(1, Number(process.env.PROPERTY_RUNS ?? 1)),
+    }),
+    maxWorkers: 3,
+    projects: [
+      compatProject('runtimes'),
+      compatProject('consumers'),
+      compatProject('addons'),
+      compatProject('frameworks'),
+      compatProject('firefox', {
+        include: ['test/compat/browser/{demo,example,scenarios}.test.ts'],
+        env: { TEST_BROWSER: 'firefox' },
+      }),
+      fullSize('explorer'),
+      compatProject('brokers'),
+      compatProject('clients'),
+      sourceProject('nats-newest', {
+        include: ['test/nats/{chaos,permissions,queue}.test.ts'],
+        env: { NATS_SERVER_BIN: CACHED_NEWEST },
+      }),
+      sourceProject('chaos', { include: ['test/chaos/*.test.ts', 'test/nats/chaos.test.ts'] }),
+      fullSize('properties'),
+      fullSize('isolated'),
+    ],
+  },
+});
