@@ -6,6 +6,7 @@ import { isThenable } from '../base/interop/is-thenable.js';
 import { asGiven } from '../base/interop/pollution.js';
 import { isSerializer, type Serializer } from '../base/serialization/serializer.js';
 import { callable, need, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
+import type { InlineLinks } from './link/inline/inline-link.js';
 
 /** The checked `worker` option. */
 export type CheckedWorker<T = unknown, R = unknown> =
@@ -24,8 +25,8 @@ export type CheckedWorker<T = unknown, R = unknown> =
       readonly faults: readonly LinkFault[];
       /** Given as a plain function, so the user may have expected a thread. */
       readonly isBare?: true;
-      /** Created by `inlineWorker`, so its function may take the arguments of `spread`. */
-      readonly allowsSpread?: true;
+      /** Starts the worker; `undefined`: the default of this platform. */
+      readonly links?: InlineLinks;
     };
 
 const WANTED =
@@ -92,14 +93,7 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     if (isThenable(worker)) throw refusal('worker', worker, `${WANTED}, not a promise of it`);
     const url = checkWorkerUrl('worker', worker, allowedProtocols);
     if (url) return { kind: 'url', url };
-    const {
-      solve,
-      hooks = {},
-      faults = [],
-      allowsSpread,
-      tasks,
-      postMessage,
-    } = asGiven(worker as Record<string, unknown>);
+    const { solve, hooks = {}, faults = [], links, tasks, postMessage } = asGiven(worker as Record<string, unknown>);
     if (typeof solve === 'function') {
       checkHooks(hooks, 'worker.hooks');
       const { offer, solvers } = worker as { offer?: SolverOffer; solvers?: object };
@@ -110,7 +104,7 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
         ...(offer && { offer, functions: Object.values(solvers ?? {}) }),
         // Already checked by `inlineWorker`.
         faults: faults as readonly LinkFault[],
-        ...(allowsSpread === true && { allowsSpread }),
+        ...(typeof links === 'function' && { links: links as InlineLinks }),
       };
     }
     if (typeof tasks === 'function') throw refusal('worker', worker, 'what exposeSolver returned, not exposeScheduler');

@@ -1,6 +1,7 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
 export { checkHooks, serializerRule } from '../crew/check-worker.js';
 export { Crew, type CrewConfig } from '../crew/crew.js';
+export { inlineLinks } from '../crew/link/inline/inline-link.js';
 export type { Link, LinkEvents, Loss } from '../crew/link/link.js';
 export { type Failure, failureOf, lossOf, startFailure } from '../crew/link/thread/thread-failure.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';

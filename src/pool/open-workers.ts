@@ -1,4 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
+import { inlineLinks } from '#inline';
 import {
   background,
   captureContext,
@@ -13,7 +14,6 @@ import { argumentsOf } from '../base/interop/foreign-solver.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
 import { Crew, type CrewEvents } from '../crew/crew.js';
-import { inlineLinks } from '../crew/link/inline/inline-link.js';
 import type { OpenLink } from '../crew/link/link.js';
 import { threadLinks } from '../crew/link/thread/thread-link.js';
 import type { StartTimer } from '../crew/timers.js';
@@ -35,11 +35,11 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   const linkConfig = { concurrency, setupData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
   if (worker.kind === 'inline') {
     if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
-    const { faults } = worker;
+    const { faults, links = inlineLinks } = worker;
     // A bare function has no place to name the serializer.
     const hooks = worker.isBare ? { serializer } : worker.hooks;
     const module = { ...worker, hooks, solve: spread ? spreading(worker) : worker.solve };
-    const open = inlineLinks({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
+    const open = links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
     return Object.assign(open, { logs: undefined });
   }
   const logs = openLogs?.(options.logs);
@@ -60,8 +60,8 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
 }
 
 /** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
-function spreading<T, R>({ solve, isBare, allowsSpread, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
-  if (offer || !(isBare || allowsSpread))
+function spreading<T, R>({ solve, isBare, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
+  if (offer || !(isBare || links))
     throw refusal('spread', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
 }

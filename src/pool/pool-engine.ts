@@ -1,5 +1,5 @@
 import { type Observable, Subject } from 'rxjs';
-import { loadedSerializers } from '#platform';
+import { registeredSerializer } from '#inline';
 import type { LogLine } from '../base/contract/log-line.js';
 import type { Observer } from '../base/contract/pool-observer.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
@@ -7,7 +7,6 @@ import type { Quorum } from '../base/contract/quorum.js';
 import type { SolverOffer } from '../base/contract/solver.js';
 import type { KeyRules } from '../base/contract/task-queue.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
-import { registeredSerializers, threadsJsSerializer } from '../base/interop/threads-js-serializers.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import type { Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
@@ -295,11 +294,7 @@ export class PoolEngine implements PoolCore, StageEvents, WorkerEventsPool {
     const { config, stages } = this;
     const misfit = serializerMisfit(config.serializer, values);
     if (misfit) return this.failAll(misfit);
-    if (values.isThreadsJs)
-      stages.dispatcher.serializer ??= threadsJsSerializer(
-        loadedSerializers?.() ?? registeredSerializers,
-        config.spread,
-      );
+    if (values.isThreadsJs) stages.dispatcher.serializer ??= registeredSerializer(config.spread);
     if (this.solverNames) return;
     this.solverNames = offer ?? [];
     this.feeds.cancelRefused();

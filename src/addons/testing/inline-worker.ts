@@ -2,7 +2,7 @@ import type { LinkFault } from '../../base/contract/link-fault.js';
 import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
 import { checkAll, or } from '../../platform/option-rules.js';
-import { checkHooks, selectSolver } from '../../pool/extension.js';
+import { checkHooks, inlineLinks, selectSolver } from '../../pool/extension.js';
 import { linkFaults } from './check-link-faults.js';
 
 /** Options of `inlineWorker`. */
@@ -49,5 +49,6 @@ export function inlineWorker<T, R, S extends Solvers | CallableFunction = never>
   const module = typeof solve === 'object' ? selectSolver('inlineWorker', solve as Solvers, hooks) : { solve, hooks };
   checkHooks(module.hooks, 'hooks');
   const { faults } = checkAll(options, { faults: or(linkFaults) });
-  return { ...module, allowsSpread: true, ...(faults && { faults }) } as never;
+  // A page loads the inline runtime on demand, which virtual time cannot wait for. So the worker carries it.
+  return { ...module, links: inlineLinks, ...(faults && { faults }) } as never;
 }

@@ -1,10 +1,10 @@
 import { isObservable } from 'rxjs';
+import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource } from '../../base/contract/source.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import { markTasks } from '../../base/task-marks.js';
-import { inlineScheduler } from '../../crew/link/inline/inline-scheduler.js';
 import { schedulerThread } from '../../crew/link/thread/scheduler-thread.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';

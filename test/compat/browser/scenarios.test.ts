@@ -120,7 +120,8 @@ async function runScenario(page: Page, name: string): Promise<{ value: unknown }
 
 test('nothing of Node is in the bundles', () => {
   const { page, workers } = bundlesOf(built);
-  expect(page).toHaveLength(1);
+  // The page, and the inline worker runtime that it loads on demand.
+  expect(page).toHaveLength(2);
   expect(workers).toHaveLength(5);
   for (const code of [...page, ...workers]) expect(code).not.toMatch(LEAKED);
 });

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, test } from 'vitest';
 import type { SolverModule } from '../../../src/base/contract/solver.js';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
+import { inlineLinks } from '../../../src/crew/link/inline/inline-link.js';
 import { checkWorker } from '../../../src/pool/options/check-options.js';
 
 const node = ['file:', 'data:'];
@@ -85,7 +86,7 @@ describe('a worker', () => {
       kind: 'inline',
       solve,
       hooks: {},
-      allowsSpread: true,
+      links: inlineLinks,
       faults: [
         { ...lose, ms: undefined },
         { ...delay, worker: undefined },

@@ -59,6 +59,9 @@ function afterMicrotasks(work: () => void, left = 32): void {
   soon(left > 1 ? () => afterMicrotasks(work, left - 1) : work);
 }
 
+/** Creates the links of an inline worker. */
+export type InlineLinks = typeof inlineLinks;
+
 class InlineLink implements Link {
   readonly id: number;
   private phase: 'starting' | 'ready' | 'stopped' | 'gone' = 'starting';

@@ -1,8 +1,9 @@
+import { loadBridge } from '#inline';
 import { errorOf, isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
 import type { RawThread, ThreadEvents } from '../../../platform/platform-types.js';
 import { noticeOf } from '../../../platform/thread-notices.js';
 import type { RemoteControl } from '../../../platform/threads-js/spawn-control.js';
-import { type Bridge, openBridge } from '../inline/threads-js-bridge.js';
+import type { Bridge } from '../inline/threads-js-bridge.js';
 import { type Failure, failureOf } from './thread-failure.js';
 
 /** What `watchThreadsJs` needs of the handle of a thread. */
@@ -36,10 +37,11 @@ export function watchThreadsJs(
   let exposed: (message: ThreadsJsMessage) => void;
   const control = new Promise<ThreadsJsMessage>((resolve) => {
     exposed = resolve;
-  }).then((init) => {
+  }).then(async (init) => {
+    const open = await loadBridge();
     const end = (): void => handle.fail({ what: RUNAWAY, cause: undefined });
     const connect: RemoteControl['connect'] = async (_, welcome) => {
-      bridge = openBridge(init, welcome, { ...handle, end });
+      bridge = open(init, welcome, { ...handle, end });
       return undefined;
     };
     return { connect } as RemoteControl;
