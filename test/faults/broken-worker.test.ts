@@ -25,10 +25,10 @@ describe('with one broken worker of four and three attempts, no task fails', () 
   it.each<[string, Behavior, PoolOptions, SolveOptions<number, number>]>([
     ['it throws', {}, {}, {}],
     ['it rejects, with concurrency', { failMs: 0 }, { concurrency: 3 }, {}],
-    ['it fails slowly', { failMs: 100 }, {}, {}],
+    ['it fails slowly', { failMs: 100, startMs: 1_000 }, {}, {}],
     ['tasks take seconds', { taskMs: 5_000 }, {}, {}],
     ['the others take seconds to start', { startMs: 5_000 }, {}, {}],
-    ['retries have a delay', {}, {}, { retry: { ...retry, delay: 20 } }],
+    ['retries have a delay', { startMs: 500 }, {}, { retry: { ...retry, delay: 20 } }],
     ['tasks have keys', {}, { concurrency: 2 }, { key: (task) => task % 7 }],
     ['tasks have priorities', {}, {}, { priority: (task) => task % 3 }],
     ['results are ordered', { failMs: 0 }, {}, { ordered: true }],

@@ -264,7 +264,7 @@ export const WORLDS: readonly [promise: string, script: WorldScript, states: num
   [
     'workers come, leave, are replaced and do not give up',
     world([feed([deaf, b], limited)], { workers: 2, atFirst: 1, leaves: 1, recycles: 1 }),
-    32_000,
+    5000,
   ],
   ['a rate is set and removed', world([feed([task('a'), b, c])], { newRates: 2, batch: 2 }), 100],
   ['a rate is lowered', world([feed([task('a'), b, c])], { rate: { limit: 2, perMs: 10 }, newRates: 1 }), 100],

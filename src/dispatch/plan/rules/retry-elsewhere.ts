@@ -47,7 +47,8 @@ function waitsUntil(state: PlanState, task: Task, worker: WorkerLedger): number 
     const held = isHeld(other, concurrency);
     if (held && !hasFailedHere) continue;
     const limitMs = failuresOn(other, task) > 0 || (held && !state.canAddWorker) ? SHORT_WAIT_MS : waitMs;
-    const activeAt = other.unanswered === 0 && !other.isBlocked ? now : Math.max(other.busySince, other.lastAnswerAt);
+    const isIdle = other.accepting && other.unanswered === 0 && !other.isBlocked;
+    const activeAt = isIdle ? now : Math.max(other.busySince, other.lastAnswerAt);
     until = Math.max(until, activeAt + limitMs + 2 * serviceMs);
   }
   return until;
