@@ -14,6 +14,7 @@ export const GROUPS = {
     'guides/workers.md',
     'guides/consuming.md',
     'guides/flow.md',
+    'guides/keys.md',
     'guides/named-solvers.md',
     'guides/faults.md',
     'guides/queues.md',
@@ -39,7 +40,6 @@ export const GROUPS = {
     'guides/how-to/kubernetes.md',
   ],
   'Add-ons': [
-    'addons/keys.md',
     'addons/long-jobs.md',
     'addons/command-line.md',
     'addons/monitoring.md',
