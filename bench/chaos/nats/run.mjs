@@ -14,7 +14,7 @@ import { startServers } from './servers.mjs';
 const KEPT = fileURLToPath(new URL('../../../build/chaos-nats', import.meta.url));
 const CONSUMERS = ['consumer-a', 'consumer-b'];
 /** So long is a recovery or the end waited for. It is well above the limit, to show by how much that was missed. */
-const PATIENCE_MS = 45_000;
+const WAIT_TIMEOUT_MS = 45_000;
 
 /**
  * `settings` are those of `settingsOf`, and `plan` is that of `planOf`. `tell` hears of each fault.
@@ -188,7 +188,7 @@ class World {
   }
 
   async until(isReached) {
-    for (const end = now() + PATIENCE_MS; now() < end && !isReached() && !this.hasFailed(); ) await pause(200);
+    for (const end = now() + WAIT_TIMEOUT_MS; now() < end && !isReached() && !this.hasFailed(); ) await pause(200);
   }
 
   lines = (name) => {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { openPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
-const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
 const pool = openPool(worker, {
   size: { min: 0, max: 3 },
   idleTimeout: 50,

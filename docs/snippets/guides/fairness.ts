@@ -1,7 +1,7 @@
 import { openPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, takeWhile } from 'rxjs';
 
-const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
 const pool = openPool(worker, {
   size: 2,
 });

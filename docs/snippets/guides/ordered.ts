@@ -1,7 +1,7 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
-const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
 const slept$ = workerPool({
   scheduler: [60, 5, 20],
   worker,

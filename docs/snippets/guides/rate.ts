@@ -2,7 +2,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import { openPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 
-const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
 const pool = openPool(worker, {
   size: 4,
   rate: { limit: 2, perMs: 100 },

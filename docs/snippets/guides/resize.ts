@@ -1,6 +1,6 @@
 import { openPool, type WorkerOf } from 'rearguard';
 
-const worker: WorkerOf<typeof import('./patient.worker.js')> = new URL('./patient.worker.js', import.meta.url);
+const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
 const pool = openPool(worker, { size: 1 });
 
 pool.resize(3);

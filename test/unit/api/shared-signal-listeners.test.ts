@@ -11,7 +11,7 @@ import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
 
-const patient = inlineWorker(
+const abortable = inlineWorker(
   (_task: unknown, { signal }) =>
     new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
 );
@@ -43,13 +43,13 @@ const why = (ended: Promise<unknown>): Promise<unknown> =>
 it('twenty calls, streams, iterations and missions on one signal have one listener, and hear of the abort', async () => {
   const controller = new AbortController();
   const { signal } = controller;
-  const pool = openPool(patient, { size: 1, stopTimeout: 50 });
+  const pool = openPool(abortable, { size: 1, stopTimeout: 50 });
   const ends = [
     ...many((i) => pool.run(i, { signal })),
     ...many((i) => lastValueFrom(pool.solve([i], { signal }))),
     ...many((i) => lastValueFrom(pool.outcomes([i], { signal }))),
     ...many((i) => pool.iterate([i], { signal }).next()),
-    ...many((i) => lastValueFrom(workerPool({ scheduler: [i], worker: patient, size: 1, stopTimeout: 50, signal }))),
+    ...many((i) => lastValueFrom(workerPool({ scheduler: [i], worker: abortable, size: 1, stopTimeout: 50, signal }))),
   ].map(why);
   expect(listenersOf(signal)).toBe(1);
   controller.abort();
@@ -109,7 +109,7 @@ it('all who listen to a signal are told, also if one of them throws; who was tak
 
 it('twenty pools that are drained on signals have one listener for each signal, which goes with the last of them', async () => {
   const before = listening();
-  const pools = many(() => openPool(patient, { size: 1 }));
+  const pools = many(() => openPool(abortable, { size: 1 }));
   const stops = pools.map((pool) => drainOnSignals(pool));
   expect(listening()).toBe(before + 2);
   for (const stop of stops.slice(1)) stop();
@@ -125,7 +125,7 @@ it('a signal of the process is told to all of them; who is gone by then is not',
     const scheduler = new Observable<number>(() => {
       begun.push(i);
     });
-    const pool$ = workerPool({ scheduler, worker: patient, size: 1, ...FAIL_IF_INTERRUPTED });
+    const pool$ = workerPool({ scheduler, worker: abortable, size: 1, ...FAIL_IF_INTERRUPTED });
     drainOnSignals(pool$);
     return new Promise((complete, error) => pool$.subscribe({ complete: () => complete('complete'), error })).catch(
       (error: Error) => error.name,
@@ -141,7 +141,7 @@ it('a signal of the process is told to all of them; who is gone by then is not',
 it('a mission that was never subscribed to listens to nothing', () => {
   const before = listening();
   const { signal } = new AbortController();
-  drainOnSignals(workerPool({ scheduler: NEVER, worker: patient, signal }));
+  drainOnSignals(workerPool({ scheduler: NEVER, worker: abortable, signal }));
   expect(listening()).toBe(before);
   expect(listenersOf(signal)).toBe(0);
 });

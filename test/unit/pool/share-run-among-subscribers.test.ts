@@ -8,14 +8,14 @@ import { expectConservation, latest } from '../../support/mission.js';
 import { waitUntil } from '../../support/wait-for.js';
 
 const double = inlineWorker((n: number) => n * 2);
-const patient = inlineWorker(
+const abortable = inlineWorker(
   (_: number, { signal }) =>
     new Promise<number>((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
 );
 
 describe('terminate() of a mission', () => {
   it('errors every subscriber with the reason once everybody is gone, then resolves', async () => {
-    const pool$ = workerPool({ scheduler: [1, 2, 3], worker: patient, size: 2 });
+    const pool$ = workerPool({ scheduler: [1, 2, 3], worker: abortable, size: 2 });
     const log: string[] = [];
     for (const name of ['one', 'two']) {
       pool$.subscribe({
@@ -51,7 +51,7 @@ describe('terminate() of a mission', () => {
   });
 
   it('waits for a run whose subscribers have left', async () => {
-    const pool$ = workerPool({ scheduler: [1], worker: patient, size: 1 });
+    const pool$ = workerPool({ scheduler: [1], worker: abortable, size: 1 });
     pool$.subscribe().unsubscribe();
     await pool$.terminate();
     expect(latest(pool$.quorum$).allStopped).toBe(true);

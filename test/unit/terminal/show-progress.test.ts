@@ -60,7 +60,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-describe('the board', () => {
+describe('the display', () => {
   it('is not drawn again by a line that comes after its end', () => {
     const to = terminal(120);
     const { progress } = shown(to);

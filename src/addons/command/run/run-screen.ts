@@ -5,7 +5,7 @@ import { TextOutput, type WriteText, writerOf } from './text-output.js';
 
 /**
  * What the command writes: results to stdout, everything else to stderr. If both are the same terminal, both appear
- * above the progress board.
+ * above the progress display.
  */
 export class RunScreen {
   readonly results: TextOutput;

@@ -22,7 +22,7 @@ export class TextOutput {
   private settle: (error?: Error | null) => void = () => undefined;
   private drained: Promise<void> | undefined;
 
-  /** @param write - used instead of the stream's own, for lines that have to appear above a progress board */
+  /** @param write - used instead of the stream's own, for lines that have to appear above a progress display */
   constructor(stream: Writable, write: WriteText = writerOf(stream)) {
     this.stream = stream;
     this.write = write;

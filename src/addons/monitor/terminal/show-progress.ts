@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import { callable, checkAll, need, or, type Rules } from '../../../platform/option-rules.js';
 import type { Unit } from './format-numbers.js';
-import { board } from './progress-board.js';
+import { displayLines } from './progress-display.js';
 import { lastLine, logLine, type Scene } from './progress-lines.js';
 import { type ProgressScreen, surfaceOf } from './screen.js';
 
@@ -18,15 +18,15 @@ export interface ProgressOptions {
   readonly screen?: ProgressScreen | undefined;
   /** The word for a task: `'file'`, or `['entry', 'entries']` if the plural is irregular. Default `'task'`. */
   readonly unit?: string | readonly [one: string, many: string] | undefined;
-  /** Returns a line of your own, shown below the board. Called each time the board is drawn. Default: none. */
+  /** Returns a line of your own, shown below the display. Called each time the display is drawn. Default: none. */
   details?(): string;
-  /** Whether the board is removed at the end. Default false: it is replaced by one line that sums up the work. */
+  /** Whether the display is removed at the end. Default false: it is replaced by one line that sums up the work. */
   readonly clear?: boolean | undefined;
 }
 
 /** Controls a progress display. */
 export interface Progress extends Disposable {
-  /** Writes a line above the board. Use this instead of `console.log`, whose output the board would overwrite. */
+  /** Writes a line above the display. Use this instead of `console.log`, whose output the display would overwrite. */
   log(text: string): void;
   /** Stops the display. Idempotent. Called automatically when the pool has stopped. */
   end(): void;
@@ -37,16 +37,16 @@ const FIRST_LINE_MS = 1_000;
 const LINES_MS = 5_000;
 
 /**
- * Shows the progress of a pool. On a terminal, it draws a board: how far and how fast the work is, what the workers do,
+ * Shows the progress of a pool. On a terminal, it draws a live display: how far and how fast the work is, what the workers do,
  * and what went wrong. Elsewhere and in CI, it writes a plain line every five seconds.
  *
- * The board fits the width of the terminal, respects `NO_COLOR` and `FORCE_COLOR`, does not change the cursor or
+ * The display fits the width of the terminal, respects `NO_COLOR` and `FORCE_COLOR`, does not change the cursor or
  * Ctrl-C, and does not keep the process alive. `showProgress` subscribes to `status$`, which starts nothing: a mission
  * is shown once it has started.
  *
  * @param pool - what `openPool` or `workerPool` returned.
  * @param options - where and how the progress is shown.
- * @returns an object that writes lines above the board and stops the display. The display stops by itself when the pool
+ * @returns an object that writes lines above the display and can stop it. The display stops by itself when the pool
  * has stopped or failed.
  * @throws OptionError: an option is unknown or invalid.
  * @example
@@ -69,7 +69,7 @@ export function showProgress(pool: Watched, options?: ProgressOptions): Progress
     colors,
   });
   const draw = (): void => {
-    if (status) surface.draw(surface.isLive ? board(status, scene()) : [logLine(status, scene())]);
+    if (status) surface.draw(surface.isLive ? displayLines(status, scene()) : [logLine(status, scene())]);
   };
   const begin = (): void => {
     beganAt = performance.now();

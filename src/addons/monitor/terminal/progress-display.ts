@@ -9,8 +9,8 @@ const SPINNER = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
 const MOST_WORKERS = 32;
 const WORKERS = { one: 'worker', many: 'workers' };
 
-/** Returns the lines of the board: progress, workers, problems and the user's details. */
-export function board(status: PoolStatus, scene: Scene): string[] {
+/** Returns the lines of the display: progress, workers, problems and the user's details. */
+export function displayLines(status: PoolStatus, scene: Scene): string[] {
   const lines = [progress(status, scene), crew(status, scene), trouble(status, scene)];
   if (scene.details !== '') lines.push(fitted([{ text: scene.details }], scene.columns));
   return lines.filter((line) => line !== '');
