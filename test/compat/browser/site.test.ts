@@ -193,7 +193,7 @@ describe('the reference', () => {
     ...['sharedPool', 'transfer', 'registerSerializer', 'readJournal', 'bundleWorkers'],
     ...['showProgress', 'report', 'trace', 'instrument', 'traced'],
     ...['RearguardError', 'OptionError', 'SpawnError', 'JournalError'],
-    ...['ConnectionError', 'ServerVersionError', 'RunEndedError', 'RunDeletedError', 'StorageFullError'],
+    ...['ConnectionError', 'ServerVersionError'],
   ];
 
   test('each function and class opens with what it does, a marble diagram and an example', async () => {

@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import { afterEach } from 'vitest';
 import { mortally, tie } from './nats-server.mjs';
 
-/** A Node process that a test starts, such as a host or a controller. It may be killed at any moment. */
+/** A Node process that a test starts, such as a queue consumer. It may be killed at any moment. */
 export interface NatsChild {
   readonly pid: number;
   /** All messages that the process has sent with `process.send` so far. */

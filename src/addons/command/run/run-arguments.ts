@@ -112,7 +112,7 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
   };
 }
 
-/** Removes the flags of a queue. The rest is a run on this machine. */
+/** Removes the flags of a queue. The remaining flags apply to every run. */
 function takeQueue(given: Given<typeof FLAGS> & ConnectionFlags): QueueAddress | undefined {
   const { queue: name, nats: servers, 'until-empty': untilEmpty = false } = given;
   if (name === undefined && untilEmpty) throw new UsageError('--until-empty needs --queue NAME');
