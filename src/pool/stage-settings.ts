@@ -43,7 +43,7 @@ export function dispatcherSettings(
     afterTasks: options.recycle.afterTasks,
     canSeeRunning: typeof SharedArrayBuffer !== 'undefined',
     canMove: options.isolation !== 'process',
-    ownsWorkers: clock === wallClock,
+    allowsLongBatches: clock === wallClock,
     clock,
     fair: clock === wallClock ? fairClock : undefined,
     warn,

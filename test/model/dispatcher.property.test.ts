@@ -24,7 +24,7 @@ const timedPlan: fc.Arbitrary<TimedPlan> = fc
     retry: fc.record({ attempts: fc.integer({ min: 1, max: 3 }), delay: fc.constantFrom(0, 0, 7, 1000) }),
     latency: fc.constantFrom(0, 1),
     sees: fc.boolean(),
-    ownsWorkers: fc.boolean(),
+    allowsLongBatches: fc.boolean(),
     cancelAt: fc.option(fc.nat({ max: 100 }), { nil: undefined, freq: 3 }),
   })
   .map(({ jobs, ...plan }) => ({

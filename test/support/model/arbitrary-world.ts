@@ -80,7 +80,7 @@ export const arbitraryWorld: fc.Arbitrary<WorldScript> = fc
       workers: fc.integer({ min: 1, max: 5 }),
       concurrency: fc.oneof(fc.constant(1), fc.integer({ min: 2, max: 3 })),
       batch: fc.constantFrom('auto' as const, 1, 2, 5),
-      ownsWorkers: fc.boolean(),
+      allowsLongBatches: fc.boolean(),
       mission: feeds === 1 ? fc.boolean() : fc.constant(false),
       coldStart: fc.boolean(),
       spare: fc.integer({ min: 0, max: 2 }),

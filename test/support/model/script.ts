@@ -62,7 +62,7 @@ export interface WorldScript {
   readonly concurrency: number;
   readonly batch: 'auto' | number;
   /** A stream that is alone gets long batches. */
-  readonly ownsWorkers?: boolean;
+  readonly allowsLongBatches?: boolean;
   readonly feeds: readonly FeedScript[];
   /** There is one feed and the pool ends with it; otherwise the pool may be closed at any time. */
   readonly mission: boolean;

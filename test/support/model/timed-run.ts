@@ -21,7 +21,7 @@ export interface TimedPlan {
   /** Whether lease blocks show what runs. */
   readonly sees: boolean;
   /** Whether batches may be long. */
-  readonly ownsWorkers?: boolean;
+  readonly allowsLongBatches?: boolean;
   /** Time at which everything is cancelled. */
   readonly cancelAt: number | undefined;
   /** Period in which the main thread is busy and receives nothing. Afterwards its timers fire first, and then it receives the waiting frames. */
@@ -94,7 +94,7 @@ export function runTimed(plan: TimedPlan): TimedRecord {
     grace,
     stopTimeout,
     canSeeRunning: sees,
-    ownsWorkers: plan.ownsWorkers,
+    allowsLongBatches: plan.allowsLongBatches,
     clock,
     send(id, frame) {
       workers.get(id)?.sent(frame);

@@ -15,7 +15,7 @@ function answer(planning: Planning, taskMs: number): void {
 
 /** One worker in the middle of one feed. */
 function running(taskMs: number, config: Partial<PlanConfig> = {}, feed: Partial<FeedConfig> = {}): Planning {
-  const planning = new Planning({ batch: 'auto', ownsWorkers: true, ...config });
+  const planning = new Planning({ batch: 'auto', allowsLongBatches: true, ...config });
   planning.open(1, { maxUnsettled: 4096, resultCapacity: 4096, ...feed });
   planning.ready(1);
   planning.pulled(1, ...Array(4096).keys());
@@ -27,7 +27,7 @@ test.each<[string, number, Partial<PlanConfig>, Partial<FeedConfig>]>([
   ['a stream that is alone', 16, {}, {}],
   ['calls', 4, {}, { maxUnsettled: 0 }],
   ['a stream with priorities', 4, {}, { queue: new PriorityQueue() }],
-  ['workers that others use as well', 4, { ownsWorkers: false }, {}],
+  ['inline workers', 4, { allowsLongBatches: false }, {}],
   ['tasks that cannot be taken back', 2, { canSeeRunning: false }, {}],
 ])('%s: a worker holds two batches of %i ms', (_what, ms, config, feed) => {
   expect(running(1, config, feed).worker(1).unanswered).toBe(2 * ms);
@@ -46,8 +46,8 @@ test('long batches are taken back as soon as a second feed is there, and come ag
 test.each([
   [true, 16],
   [false, 4],
-])('to send a long batch may take longer too (alone: %s)', (ownsWorkers, batch) => {
-  const { state } = running(0.01, { ownsWorkers });
+])('to send a long batch may take longer too (allowed: %s)', (allowsLongBatches, batch) => {
+  const { state } = running(0.01, { allowsLongBatches });
   const feed = state.feeds.get(1) as Feed;
   recordSendTime(state, feed, 1, 16);
   expect(maxBatch(state, feed)).toBe(batch);

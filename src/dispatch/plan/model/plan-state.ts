@@ -60,7 +60,7 @@ export interface PlanState {
   /** The workers are threads of this process, so tasks can move things to them. */
   readonly canMove: boolean;
   /** The workers are threads or processes, not inline workers. */
-  readonly ownsWorkers: boolean;
+  readonly allowsLongBatches: boolean;
   /** Target running time of a batch in ms: see `updateTarget`. */
   targetMs: number;
   /**
@@ -133,7 +133,7 @@ export type SolverLedger = Pick<PlanState, 'serviceMs' | 'sendMs' | 'closedFeedC
 export interface PlanConfig
   extends Pick<PlanState, 'concurrency' | 'batch' | 'stopTimeout' | 'grace' | 'canSeeRunning'> {
   readonly canMove?: boolean;
-  readonly ownsWorkers?: boolean | undefined;
+  readonly allowsLongBatches?: boolean | undefined;
   readonly rate?: Rate | undefined;
   readonly afterTasks?: number | undefined;
 }
@@ -151,7 +151,7 @@ export function newPlanState(config: PlanConfig): PlanState {
     grace,
     canSeeRunning,
     canMove: config.canMove ?? true,
-    ownsWorkers: config.ownsWorkers ?? false,
+    allowsLongBatches: config.allowsLongBatches ?? false,
     targetMs: TARGET_MS,
     afterTasks,
     workers: new Map(),

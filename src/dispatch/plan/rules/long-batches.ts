@@ -15,7 +15,8 @@ export function updateTarget(state: PlanState): void {
   if (state.feeds.size > 2) return;
   const [first] = state.feeds.values();
   const wasLong = state.targetMs === LONG_TARGET_MS;
-  const isLong = state.ownsWorkers && state.canSeeRunning && state.feeds.size === 1 && isPlainStream(first as Feed);
+  const isLong =
+    state.allowsLongBatches && state.canSeeRunning && state.feeds.size === 1 && isPlainStream(first as Feed);
   state.targetMs = isLong ? LONG_TARGET_MS : TARGET_MS;
   if (!wasLong || !first || first.batch <= maxBatch(state, first)) return;
   first.batch = maxBatch(state, first);
