@@ -73,8 +73,9 @@ export interface Recycle {
  * `SolveOptions.maxAttempts` limits them.
  *
  * A retry prefers a worker on which the task has not failed. It waits for one while other tasks go on, until those
- * workers have been silent for 2 s plus the time of two average tasks. If the task has failed twice on a worker that is
- * still failing, the limit is 5 minutes instead of 2 s. If there is no other worker, the retry does not wait.
+ * workers have finished no task for 2 s plus the time of two average tasks. If the task has failed twice on a worker
+ * that is still failing, the 2 s become 10 s for each task that has failed there in a row, up to 5 minutes. The full
+ * 5 minutes apply if the other worker runs a task of the same stream. If there is no other worker, the retry does not wait.
  *
  * @typeParam T - task.
  */

@@ -112,13 +112,21 @@ describe('a broken worker', () => {
     expect(Date.now()).toBeLessThan(1_000);
   });
 
-  it('gets the last attempt after five minutes if the other stays silent', async () => {
-    const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2 });
+  it('fails no task of a stream that has one long task for each worker', async () => {
+    expect((await solveAll(open(firstIsBroken(40_000), { size: 4 }), 4, { retry })).failed).toEqual([]);
+  });
+
+  it.each([
+    [1, 10_000],
+    [3, 30_000],
+    [50, 300_000],
+  ])('gets the last attempts of %d calls after %d ms if the other stays busy', async (calls, ms) => {
+    const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2, batch: 1 });
     const long = pool.run(0);
-    const failedAt = pool.run(1, { retry }).catch(({ cause }) => cause);
+    const failedAt = range(calls).map(() => pool.run(1, { retry }).catch(({ cause }) => cause));
     await pass(401_000);
     await long;
-    expect(await failedAt).toBeCloseTo(300_000, -3);
+    expect(await Promise.all(failedAt)).toEqual(new Array(calls).fill(expect.closeTo(ms, -3)));
   });
 
   it.each([0, 20_000])('fails no task in an elastic crew of one, with %d ms between calls', async (ms) => {
@@ -161,6 +169,17 @@ describe('a healthy worker', () => {
     ]);
     await pass(60_000);
     await long;
+  });
+
+  it('gets a retry while the other keeps emitting the results of one task', async () => {
+    async function* ticks() {
+      for (const tick of range(60)) yield sleep(1_000).then(() => tick);
+    }
+    let failures = 1;
+    const pool = open((task) => (task === 0 ? ticks() : failures-- > 0 ? fail() : Date.now()), { size: 2 });
+    const long = lastValueFrom(pool.solve([0]));
+    await pass(100);
+    expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(2_000, -3), 59]);
   });
 
   it('gets a retry at once if it is the only one', async () => {

@@ -8,6 +8,7 @@ import { settleKeys } from '../model/keys-of-abandoned-tasks.js';
 import type { OwnTask } from '../model/own-task.js';
 import { type Feed, forgetMoving, type PlanState } from '../model/plan-state.js';
 import { cannotRerun, releaseResultCredit } from '../model/result-room.js';
+import { failuresOn } from '../model/worker-ledger.js';
 import { settleCharge } from '../rules/fairness.js';
 import { settleCancelled } from './on-cancel.js';
 
@@ -21,7 +22,10 @@ export function recordFailure(
   settleCharge(state, feed, 1, failure.ranMs);
   releaseResultCredit(feed, task);
   const worker = state.workers.get(failure.workerId);
-  if (worker) worker.isSound = false;
+  if (worker) {
+    if (worker.isSound || failuresOn(worker, task) === 0) worker.failedTasks++;
+    worker.isSound = false;
+  }
   task.attempts++;
   const last = { attempt: task.attempts, ...failure };
   task.history = [...(task.history ?? []), last];

@@ -22,6 +22,7 @@ export function onAnswer(state: PlanState, event: Answered, commands: Command[])
   markWorkerChanged(state, worker);
   const tasks = settleLeases(worker, event.leases, event.values.length);
   worker.lastAnswerAt = event.at;
+  worker.lastFinishedAt = event.at;
   worker.isBlocked = false;
   resetBusyEstimate(worker, event.at);
   // A worker that has begun all that it was asked for says nothing of the request.
@@ -120,6 +121,7 @@ function deliver(
 function recordDone(state: PlanState, feed: Feed, done: readonly Task[], ranMs: number, by: WorkerId): void {
   const worker = state.workers.get(by) as WorkerLedger;
   worker.isSound = true;
+  worker.failedTasks = 0;
   settleCharge(state, feed, done.length, ranMs);
   feed.done += done.length;
   advanceHead(feed, done);

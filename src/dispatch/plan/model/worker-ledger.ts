@@ -22,10 +22,14 @@ export interface WorkerLedger {
   tasksToUnlock: Task[];
   /** Time of the last answer, in ms of the pool's clock. */
   lastAnswerAt: number;
+  /** When it last finished an attempt. Partial results do not count. */
+  lastFinishedAt: number;
   /** When it last got tasks while it had none. */
   busySince: number;
   /** Its last attempt has succeeded. */
   isSound: boolean;
+  /** Number of different tasks that have failed on it since its last success. */
+  failedTasks: number;
   /** Estimated time at which the worker has finished its tasks, in ms of the pool's clock. */
   busyUntil: number;
   /** What the last task given to the worker added to `busyUntil`, in ms. */
@@ -95,8 +99,10 @@ export function newWorkerLedger(id: WorkerId, remainingTasks: number = Number.PO
     leasesHoldingKeys: new Map(),
     tasksToUnlock: [],
     lastAnswerAt: 0,
+    lastFinishedAt: 0,
     busySince: 0,
     isSound: false,
+    failedTasks: 0,
     busyUntil: 0,
     lastTaskMs: 0,
     pendingRevocations: 0,

@@ -5,13 +5,14 @@ import type { Feed, PlanState, WorkerLedger } from '../model/plan-state.js';
 import { failuresOn, isHeld } from '../model/worker-ledger.js';
 import { batchFor } from './batch-size.js';
 
-/** A retry waits for a better worker until that has been silent for this long, plus the time of two average tasks. */
+/** A retry waits for a better worker until that has finished nothing for this long, plus the time of two average tasks. */
 const SHORT_WAIT_MS = 2_000;
 /**
  * The limit for a task that has failed twice on a worker that is still failing. Slow tasks on the other workers must not
  * cost it a third attempt there. It is finite because those tasks may never end.
  */
 const LONG_WAIT_MS = 300_000;
+const WAIT_PER_FAILED_TASK_MS = 10_000;
 
 const hasFailedTwice = (task: Task, worker: WorkerLedger): boolean => failuresOn(worker, task) >= 2;
 
@@ -28,6 +29,17 @@ function rank(task: Task, worker: WorkerLedger): number {
   );
 }
 
+/**
+ * Limits the wait for a busy worker. A stream has to wait for its own tasks anyway. For unrelated work, the limit grows
+ * with the evidence that `failing` is broken: if only one task fails there, the task itself is the likely cause.
+ */
+function maxWaitMs(feed: Feed, failing: WorkerLedger, busy: WorkerLedger): number {
+  const isStream = feed.maxUnsettled > 0;
+  if (isStream && busy.openLeases.some((task) => typeof task === 'object' && task.feed === feed.id))
+    return LONG_WAIT_MS;
+  return Math.min(LONG_WAIT_MS, failing.failedTasks * WAIT_PER_FAILED_TASK_MS);
+}
+
 /** Returns until when a task waits for a better worker than this one, at least; 0 if there is none. */
 function waitsUntil(state: PlanState, task: Task, worker: WorkerLedger): number {
   const { now, concurrency, startingSince } = state;
@@ -36,19 +48,22 @@ function waitsUntil(state: PlanState, task: Task, worker: WorkerLedger): number 
   if (task.suspect && concurrency > 1) return 0;
   const own = rank(task, worker);
   if (own === 0) return 0;
-  const { serviceMs = 0 } = state.feeds.get(task.feed) as Feed;
+  const feed = state.feeds.get(task.feed) as Feed;
+  const { serviceMs = 0 } = feed;
   const hasFailedHere = failuresOn(worker, task) > 0;
-  const waitMs = !worker.isSound && hasFailedTwice(task, worker) ? LONG_WAIT_MS : SHORT_WAIT_MS;
-  let until = hasFailedHere && startingSince !== undefined ? startingSince + waitMs : 0;
+  const mayBeBroken = !worker.isSound && hasFailedTwice(task, worker);
+  const startWaitMs = mayBeBroken ? LONG_WAIT_MS : SHORT_WAIT_MS;
+  let until = hasFailedHere && startingSince !== undefined ? startingSince + startWaitMs : 0;
   for (const other of state.workers.values()) {
     if (until > now) break;
     // A worker that is being recycled stands for its replacement, and a held one for a spare worker.
     if (other.accepting ? rank(task, other) >= own : !hasFailedHere) continue;
     const held = isHeld(other, concurrency);
     if (held && !hasFailedHere) continue;
-    const limitMs = failuresOn(other, task) > 0 || (held && !state.canAddWorker) ? SHORT_WAIT_MS : waitMs;
+    const waitsLonger = mayBeBroken && failuresOn(other, task) === 0 && (!held || state.canAddWorker);
+    const limitMs = waitsLonger ? maxWaitMs(feed, worker, other) : SHORT_WAIT_MS;
     const isIdle = other.accepting && other.unanswered === 0 && !other.isBlocked;
-    const activeAt = isIdle ? now : Math.max(other.busySince, other.lastAnswerAt);
+    const activeAt = isIdle ? now : Math.max(other.busySince, other.lastFinishedAt);
     until = Math.max(until, activeAt + limitMs + 2 * serviceMs);
   }
   return until;
@@ -80,7 +95,7 @@ export const takerOf = (state: PlanState, task: Task): WorkerLedger | undefined 
 export function waitForOther(state: PlanState, task: Task, worker: WorkerLedger): void {
   const feed = state.feeds.get(task.feed) as Feed;
   // Only the first task of a line is checked, so tasks with different time limits need separate lines.
-  const key = `${worker.id} ${hasFailedTwice(task, worker)}`;
+  const key = hasFailedTwice(task, worker) ? `${worker.id} ${feed.id}` : `${worker.id}`;
   const line = state.avoiding.get(key) ?? { worker: worker.id, tasks: new Set() };
   line.tasks.add(task);
   state.avoiding.set(key, line);
