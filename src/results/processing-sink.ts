@@ -113,7 +113,12 @@ export function processingSink(
     letters.work();
     calls.work();
   };
-  const workNow = (): number => (calls.canWork ? run(work) : 0);
+  const workNow = (): number => {
+    const count = calls.canWork ? run(work) : 0;
+    // A callback may have ended the stream. The caller must record the taken results before that is reported.
+    if (isOver) queueMicrotask(reportIfDrained);
+    return count;
+  };
 
   const newQueue = () => new CallQueue({ call: process, threw, done: processed, resume }, processConcurrency, ordered);
   const calls = newQueue();

@@ -151,6 +151,22 @@ it.each([1_000, 'always'] as const)(
   },
 );
 
+it('ends the stream if onOutcome closes the pool after a write to the disk', async () => {
+  const statuses: string[] = [];
+  const { pool, options } = consumer({
+    processResult: (result) => result,
+    onOutcome({ status }) {
+      statuses.push(status);
+      void pool.close({ waiting: 'cancel' });
+    },
+  });
+  const settings = { ...options({ syncMs: 'always' }), resultCapacity: 1, onInterrupted: () => undefined };
+  const run = collect(pool.solve([0, 1].map(messageOf), settings));
+  await waitUntil(() => run.ending);
+  expect(statuses).toEqual(['done', 'cancelled']);
+  await pool.close();
+});
+
 it('replay emits what comes again, and retryFailed solves a failed message again', async () => {
   const { pool, run, solved } = consumer();
   await run([1, BAD].map(messageOf));
