@@ -14,7 +14,6 @@ export interface Membership {
   /** Emits the latest quorum on subscription, then one for each change. Never completes or errors. */
   readonly quorum$: Observable<Quorum>;
   join(id: string, kind: Member['kind'], state: MemberState): MemberHandle;
-  stateOf(id: string): MemberState | undefined;
 }
 
 /**
@@ -49,7 +48,6 @@ export function newMembership(): Membership {
         leave: () => update((members) => members.delete(key)),
       };
     },
-    stateOf: (id) => [...members$.value.values()].find((state$) => state$.value.id === id)?.value.state,
   };
 }
 

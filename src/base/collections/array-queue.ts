@@ -14,15 +14,6 @@ export class ArrayQueue<V> {
     return this.values[this.head];
   }
 
-  /** Returns the value that has `index` others before it. */
-  at(index: number): V | undefined {
-    return this.values[this.head + index];
-  }
-
-  set(index: number, value: V): void {
-    this.values[this.head + index] = value;
-  }
-
   push(value: V): void {
     this.values.push(value);
   }

@@ -64,17 +64,16 @@ describe('the roll', () => {
   });
 
   test('forgets what those say who have left', () => {
-    const { join, quorum$, stateOf } = newMembership();
+    const { join, quorum$ } = newMembership();
     const member = join('a', 'worker', 'idle');
     member.leave();
     const seen = collect(quorum$);
     member.report('busy');
     expect(seen).toEqual(['nobody']);
-    expect(stateOf('a')).toBeUndefined();
   });
 
   test('costs a report nothing but keeping it while nobody looks', () => {
-    const { join, quorum$, stateOf } = newMembership();
+    const { join, quorum$ } = newMembership();
     const members = Array.from({ length: 50 }, (_, i) => join(`${i}`, 'worker', 'idle'));
     let emissions = 0;
     const looking = quorum$.subscribe(() => emissions++);
@@ -83,7 +82,7 @@ describe('the roll', () => {
     looking.unsubscribe();
     for (const member of members) member.report('stopped');
     expect(emissions).toBe(looked);
-    expect(stateOf('49')).toBe('stopped');
+    expect(collect(quorum$)).toEqual([expect.stringContaining('49 stopped')]);
   });
 });
 
