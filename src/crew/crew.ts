@@ -11,7 +11,7 @@ import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/wi
 import { AbortedTasks } from './aborted-tasks.js';
 import type { CrewSize } from './crew-size.js';
 import type { Loss, OpenLink } from './link/link.js';
-import { lowLimitWarning, STAGGER } from './recycle-policy.js';
+import { lowLimitWarning, STAGGER, shouldRecycle } from './recycle-policy.js';
 import { describeLoss, forcedLoss } from './restart-policy.js';
 import { SlotManager } from './slot-manager.js';
 import { type CancelTimer, jitterFrom, type StartTimer, timersOf } from './timers.js';
@@ -29,10 +29,14 @@ import {
 const COLLECT_MS = 10;
 /** Minimum time between two warnings that the crew is short. */
 const WARNING_MS = 10_000;
+/** How long running tasks may delay the recycling of their worker without a warning. */
+const RECYCLE_WARNING_MS = 30_000;
 
 /** Configuration of a crew. */
 export interface CrewConfig {
   readonly size: CrewSize;
+  /** Number of tasks that a worker runs at once. Default 1. */
+  readonly concurrency?: number | undefined;
   /** Maximum number of workers beyond `size.max`. Default 0. */
   readonly spareWorkers?: number | undefined;
   /** Milliseconds that a worker may be idle before it is stopped, if it is not needed. */
@@ -113,6 +117,7 @@ export class Crew {
   /** When the user was told that the crew is short; undefined once that is over. */
   private warnedAt: number | undefined;
   private hasWarnedOfLimit = false;
+  private hasWarnedOfRecycling = false;
   private readonly jitter: () => number;
   private collectTimer: CancelTimer | undefined;
   private readonly config: CrewConfig;
@@ -134,7 +139,10 @@ export class Crew {
       {
         open: (slot) => this.open(slot),
         startCancelled: (id) => this.events.startCancelled(id),
-        retire: (worker) => this.lifecycle.retire(worker),
+        retire: (worker) => {
+          this.watchRecycling(worker, background);
+          this.lifecycle.retire(worker);
+        },
         admit: ({ id }) => this.events.frame(id, { type: 'ready' }),
       },
     );
@@ -310,6 +318,20 @@ export class Crew {
         this.events.retiring(id);
       }
     }, COLLECT_MS);
+  }
+
+  /** A worker that waits to be recycled accepts no tasks, so one endless task would silently block all its capacity. */
+  private watchRecycling(worker: SupervisedWorker, timer: StartTimer): void {
+    const { concurrency = 1, recycle, warn } = this.config;
+    if (!warn || concurrency === 1 || !shouldRecycle(recycle, worker)) return;
+    worker.recycleTimer ??= timer(() => {
+      if (this.hasWarnedOfRecycling) return;
+      this.hasWarnedOfRecycling = true;
+      warn(
+        `worker ${worker.id} has waited ${RECYCLE_WARNING_MS / 1000} s to be recycled, and accepts no new tasks until ` +
+          'its running tasks have finished. Set a timeout, or run long tasks in a pool without recycle',
+      );
+    }, RECYCLE_WARNING_MS);
   }
 
   private open(slot: WorkerSlot): void {

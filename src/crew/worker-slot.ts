@@ -54,6 +54,8 @@ export interface SupervisedWorker extends Service {
   aborted: AbortedTasks | undefined;
   idleTimer: CancelTimer | undefined;
   ageTimer: CancelTimer | undefined;
+  /** Warns if running tasks delay its recycling. */
+  recycleTimer: CancelTimer | undefined;
   stopTimer: CancelTimer | undefined;
 }
 
@@ -86,6 +88,7 @@ export function newSupervisedWorker(id: WorkerId, slot: WorkerSlot, link: Link, 
     aborted: undefined,
     idleTimer: undefined,
     ageTimer: undefined,
+    recycleTimer: undefined,
     stopTimer: undefined,
   };
 }
@@ -114,11 +117,12 @@ export function noteOutcomes(worker: SupervisedWorker, { leases, values, memory 
   worker.memory = memory ?? worker.memory;
 }
 
-/** Cancels the timers for idleness and age. */
+/** Cancels the timers for idleness, age and recycling. */
 export function clearServiceTimers(worker: SupervisedWorker): void {
   worker.idleTimer?.();
   worker.ageTimer?.();
-  worker.idleTimer = worker.ageTimer = undefined;
+  worker.recycleTimer?.();
+  worker.idleTimer = worker.ageTimer = worker.recycleTimer = undefined;
 }
 
 /** Cancels all timers of a slot. */

@@ -130,3 +130,16 @@ it('without the private fields of RxJS, values are buffered with a warning', asy
   await settle();
   expect([run.values, warnings]).toEqual([[3000], [expect.stringMatching(/^REARGUARD_UNKNOWN_RXJS/)]]);
 });
+
+it.each([
+  [2, 100_000, 1],
+  [2, 10_000, 0],
+  [1, 100_000, 0],
+])('recycling with concurrency %i behind tasks of %i ms gives %i warnings', async (concurrency, duration, count) => {
+  const sleeper = inlineWorker((ms: number) => rx.firstValueFrom(rx.timer(ms)));
+  const options = { size: 1, concurrency, recycle: { afterTasks: 2, afterMs: 1000 } };
+  const run = collect(rx.of(duration, 1, duration, 1, 1).pipe(solveWith(sleeper, options), rx.count()));
+  await vi.advanceTimersByTimeAsync(300_000);
+  expect(run.values).toEqual([5]);
+  expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^worker 1 .* recycled.*timeout/)));
+});
