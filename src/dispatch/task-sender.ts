@@ -94,11 +94,11 @@ const SMALL_BYTES = 256;
 const MS_PER_BYTE = 1e-5;
 /** What a message may take beyond its copying, in ms: always, and if the thread that it wakes takes the processor. */
 const MESSAGE_MS = 0.02;
-const DESCHEDULED_MS = 8;
+const CONTEXT_SWITCH_MS = 8;
 
 /** Returns how much of the time to send a batch was spent on its tasks. The rest is no reason for smaller batches. */
 function copyingMs(ms: number, tasks: readonly Task[]): number {
-  if (ms < MESSAGE_MS || ms > DESCHEDULED_MS) return ms;
+  if (ms < MESSAGE_MS || ms > CONTEXT_SWITCH_MS) return ms;
   const bytes = estimateBytes((tasks[0] as Task).value);
   return bytes > SMALL_BYTES ? ms : Math.min(ms, tasks.length * bytes * MS_PER_BYTE);
 }

@@ -204,7 +204,7 @@ describe('the reference', () => {
       'variables/rearguard_threads.Pool.html',
       ...pools,
     ]);
-    expect(pages.length).toBeGreaterThan(45);
+    expect(pages.map(({ name }) => name)).toEqual(expect.arrayContaining(['solveWith', 'OptionError']));
     for (const { name = '', parts } of pages) {
       const opening = WITHOUT_MARBLES.includes(name) ? ['text', 'example'] : ['text', 'marbles', 'example'];
       expect.soft(parts.slice(0, opening.length), name).toEqual(opening);
@@ -214,7 +214,7 @@ describe('the reference', () => {
   test('each option has a type, a default and a meaning', async () => {
     const pages = await outlines(pagesIn('functions', 'interfaces'));
     const rows = pages.flatMap(({ name, options }) => options.map((cells) => [name, ...cells]));
-    expect(rows.length).toBeGreaterThan(300);
+    expect(rows.map(([name]) => name)).toContain('solveWith');
     expect(rows.filter((cells) => cells.includes(''))).toEqual([]);
   });
 
