@@ -6,11 +6,11 @@ const CORE = {
   worker: {},
   pipeline: {},
   quorum: {},
-  crew: { code: ['worker'] },
+  workers: { code: ['worker'] },
   results: { types: ['pipeline'] },
-  scheduler: { code: ['crew', 'pipeline'], types: ['results'] },
-  dispatch: { types: ['crew', 'results'] },
-  pool: { code: ['scheduler', 'dispatch', 'crew', 'quorum', 'results', 'worker', 'pipeline'] },
+  scheduler: { code: ['workers', 'pipeline'], types: ['results'] },
+  dispatch: { types: ['workers', 'results'] },
+  pool: { code: ['scheduler', 'dispatch', 'workers', 'quorum', 'results', 'worker', 'pipeline'] },
 };
 const EXTENSION = '^src/pool/extension\\.ts$';
 
@@ -41,7 +41,7 @@ module.exports = {
         { path: folders('base/contract', ...types), dependencyTypesNot: ['type-only'] },
       ),
     ]),
-    forbid('worker-code-only-inline', { path: folders('crew'), pathNot: '/inline/' }, { path: folders('worker') }),
+    forbid('worker-code-only-inline', { path: folders('workers'), pathNot: '/inline/' }, { path: folders('worker') }),
 
     forbid(
       'addons-use-extension',

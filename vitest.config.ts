@@ -12,7 +12,7 @@ export const alias = [
   { find: /^rearguard$/, replacement: at('src/index.ts') },
   { find: /^rearguard\/(\w+)$/, replacement: at('src/$1.ts') },
   { find: /^#platform$/, replacement: at('src/platform/node/node-main.ts') },
-  { find: /^#inline$/, replacement: at('src/crew/link/inline/eager-inline.ts') },
+  { find: /^#inline$/, replacement: at('src/workers/link/inline/eager-inline.ts') },
   { find: /^#node-option-rules$/, replacement: at('src/pool/options/node-option-rules.ts') },
   { find: /^#option-hints$/, replacement: at('src/pool/options/option-hints.ts') },
   { find: /^#opentelemetry$/, replacement: at('src/addons/monitor/otel/installed-api.ts') },

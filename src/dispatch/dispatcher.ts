@@ -1,4 +1,4 @@
-import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../base/contract/task.js';
+import type { KeyAndPriority, LeaseId, StreamId, Task, WorkerId } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
 import type { CloneCheck } from '../base/serialization/clone-warning.js';
@@ -9,7 +9,7 @@ import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { Revoked } from '../base/wire/task-claims.js';
 import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
-import type { Loss } from '../crew/link/link.js';
+import type { Loss } from '../workers/link/link.js';
 import { DeadlineTimer } from './deadline-timer.js';
 import { type AnswerRules, decodeAnswer, decodeValues } from './decode-answer.js';
 import type { FeedPorts } from './feed-ports.js';
@@ -186,7 +186,7 @@ export class Dispatcher {
   }
 
   /** Queues the values that the source of a feed has delivered. */
-  pulled(feed: FeedId, values: readonly unknown[]): void {
+  pulled(feed: StreamId, values: readonly unknown[]): void {
     const ports = this.feeds.get(feed);
     let marks: readonly KeyAndPriority[] | undefined;
     try {
@@ -394,7 +394,7 @@ export class Dispatcher {
   }
 
   /** Reports results that the consumer took synchronously. */
-  private consumed(feed: FeedId, count = 0): void {
+  private consumed(feed: StreamId, count = 0): void {
     if (count === 0) return;
     if (this.planner.hasAmpleRoom(feed)) this.record({ type: 'consumed-at-once', feed, count });
     else if (count > 0) this.apply({ type: 'consumed', feed, count });

@@ -1,4 +1,4 @@
-import type { FeedId, Task, WorkerId } from '../base/contract/task.js';
+import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
 import { describeValue } from '../base/errors/describe-value.js';
 import type { PlanView } from './plan/model/plan-state.js';
 import { remainingByRate } from './plan/model/rate-limiter.js';
@@ -16,11 +16,11 @@ export class HeldWorkers {
   /** That task is a retry, which avoids the workers that are not held. */
   blocksRetry = false;
   /** The feeds that have had results of a running task. */
-  private readonly feeds = new Set<FeedId>();
+  private readonly feeds = new Set<StreamId>();
   private waiting: Task[] = [];
 
   /** Called when a running task of a feed has sent results. */
-  watch(feed: FeedId): void {
+  watch(feed: StreamId): void {
     this.feeds.add(feed);
   }
 
@@ -40,7 +40,7 @@ export class HeldWorkers {
   }
 
   /** Returns a feed that holds workers which others need, and is not known for that yet. */
-  newHolder({ feeds }: PlanView): FeedId | undefined {
+  newHolder({ feeds }: PlanView): StreamId | undefined {
     return this.isStarving ? this.waiting.find(({ feed }) => feeds.get(feed)?.hasHeldPool === false)?.feed : undefined;
   }
 

@@ -1,7 +1,7 @@
 import type { FailedAttempt } from '../base/contract/outcome.js';
 import type { ObservedLoss, Observer } from '../base/contract/pool-observer.js';
 import type { Phase } from '../base/contract/pool-status.js';
-import type { FeedId, Task, WorkerId } from '../base/contract/task.js';
+import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
 import type { Command } from './plan/model/events-and-commands.js';
 import type { FeedConfig } from './plan/model/plan-state.js';
 
@@ -9,7 +9,7 @@ import type { FeedConfig } from './plan/model/plan-state.js';
 export class ObserverHub {
   private observers: readonly Observer[] = [];
   private readonly lost = new Set<WorkerId>();
-  private readonly solvers = new Map<FeedId, string>();
+  private readonly solvers = new Map<StreamId, string>();
   private readonly now: () => number;
 
   constructor(now: () => number) {
@@ -38,7 +38,7 @@ export class ObserverHub {
     for (const each of this.observers) each.opened?.(id, maxUnsettled === 0);
   }
 
-  called(feed: FeedId, index: number): void {
+  called(feed: StreamId, index: number): void {
     for (const each of this.observers) each.called?.(feed, index);
   }
 

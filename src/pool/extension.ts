@@ -1,9 +1,5 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
-export { checkHooks, serializerRule } from '../crew/check-worker.js';
-export { Crew, type CrewConfig } from '../crew/crew.js';
-export { inlineLinks } from '../crew/link/inline/inline-link.js';
-export type { Link, LinkEvents, Loss } from '../crew/link/link.js';
-export { type Failure, failureOf, lossOf, startFailure } from '../crew/link/thread/thread-failure.js';
+
 export type { Dispatcher } from '../dispatch/dispatcher.js';
 export type { DispatchGate, GateState } from '../dispatch/plan/model/dispatch-gate.js';
 export type { FeedView, WorkerView } from '../dispatch/plan/model/view.js';
@@ -12,6 +8,11 @@ export type { ResultConsumer } from '../results/make-sink.js';
 export { orderedSink } from '../results/ordered-sink.js';
 export type { Consumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { selectSolver } from '../worker/select-solver.js';
+export { checkHooks, serializerRule } from '../workers/check-worker.js';
+export { Crew, type CrewConfig } from '../workers/crew.js';
+export { inlineLinks } from '../workers/link/inline/inline-link.js';
+export type { Link, LinkEvents, Loss } from '../workers/link/link.js';
+export { type Failure, failureOf, lossOf, startFailure } from '../workers/link/thread/thread-failure.js';
 export { drainOnSignals } from './api/drain-on-signals.js';
 export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';

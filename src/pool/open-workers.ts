@@ -13,12 +13,12 @@ import {
 import { argumentsOf } from '../base/interop/foreign-solver.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
-import { Crew, type CrewEvents } from '../crew/crew.js';
-import type { OpenLink } from '../crew/link/link.js';
-import { threadLinks } from '../crew/link/thread/thread-link.js';
-import type { StartTimer } from '../crew/timers.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import { refusal } from '../platform/option-rules.js';
+import { Crew, type CrewEvents } from '../workers/crew.js';
+import type { OpenLink } from '../workers/link/link.js';
+import { threadLinks } from '../workers/link/thread/thread-link.js';
+import type { StartTimer } from '../workers/timers.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 
 /**

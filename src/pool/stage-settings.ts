@@ -1,10 +1,10 @@
 import type { SchedulerLike } from 'rxjs';
 import { warn } from '#platform';
 import { asGiven } from '../base/interop/pollution.js';
-import type { Crew } from '../crew/crew.js';
 import type { DispatcherConfig } from '../dispatch/dispatcher.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
+import type { Crew } from '../workers/crew.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { keyRulesOf } from './options/key-option-rules.js';
 import type { CoreConfig } from './pool-engine.js';

@@ -1,11 +1,11 @@
 import type { SchedulerLike } from 'rxjs';
 import { captureContext, channels, warn } from '#platform';
-import type { OpenLink } from '../crew/link/link.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';
 import { PoolMembership } from '../quorum/pool-members.js';
 import { promiseSink } from '../results/promise-sink.js';
+import type { OpenLink } from '../workers/link/link.js';
 import { createCrew } from './open-workers.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { PoolEngine } from './pool-engine.js';

@@ -1,5 +1,5 @@
 import type { Subscription } from 'rxjs';
-import type { Outage } from '../crew/crew.js';
+import type { Outage } from '../workers/crew.js';
 import type { Ending } from './pool-types.js';
 import { noWorkersError } from './worker-events.js';
 

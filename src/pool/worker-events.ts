@@ -6,12 +6,12 @@ import { decodeError } from '../base/wire/decode-error.js';
 import type { SerializerOffer } from '../base/wire/serializer-sample.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { UpFrame } from '../base/wire/worker-frames.js';
-import type { Crew, CrewEvents, Outage } from '../crew/crew.js';
-import type { Loss } from '../crew/link/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
 import type { Shutdown } from '../quorum/shutdown.js';
+import type { Crew, CrewEvents, Outage } from '../workers/crew.js';
+import type { Loss } from '../workers/link/link.js';
 
 /** The stages that are told of worker events. */
 export interface WorkerStages {

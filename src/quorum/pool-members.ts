@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
 import type { WorkerStatus } from '../base/contract/pool-status.js';
 import type { MemberState, Quorum } from '../base/contract/quorum.js';
-import type { FeedId, WorkerId } from '../base/contract/task.js';
+import type { StreamId, WorkerId } from '../base/contract/task.js';
 import { type MemberHandle, newMembership } from './quorum-members.js';
 
 interface Entry {
@@ -25,7 +25,7 @@ export class PoolMembership {
    * Adds a scheduler. It is busy until it reports that it has finished; a scheduler in its own thread reports other
    * states as well.
    */
-  addScheduler(id: FeedId, state: MemberState = 'busy'): MemberHandle {
+  addScheduler(id: StreamId, state: MemberState = 'busy'): MemberHandle {
     return this.membership.join(`scheduler-${id}`, 'scheduler', state);
   }
 

@@ -1,7 +1,7 @@
 import type { MakeTasks } from '../base/contract/thread-scheduler.js';
 import type { Serializer } from '../base/serialization/serializer.js';
-import { checkWorkerUrl, isClass, suggestFactory, suggestUrl } from '../crew/check-worker.js';
 import { reading, refusal } from '../platform/option-rules.js';
+import { checkWorkerUrl, isClass, suggestFactory, suggestUrl } from '../workers/check-worker.js';
 
 /** What the scheduler of `fromThread` is started from. */
 export type CheckedThread =

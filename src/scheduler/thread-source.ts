@@ -6,7 +6,7 @@ import { decodeError } from '../base/wire/decode-error.js';
 import type { SchedulerUpFrame } from '../base/wire/scheduler-frames.js';
 import { canRead } from '../base/wire/serializer-sample.js';
 import type { EncodedError } from '../base/wire/worker-frames.js';
-import type { SchedulerThread, SchedulerThreadEvents } from '../crew/link/scheduler-link.js';
+import type { SchedulerThread, SchedulerThreadEvents } from '../workers/link/scheduler-link.js';
 import { reportReleaseError } from './release-error.js';
 
 /**

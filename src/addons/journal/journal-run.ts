@@ -1,7 +1,7 @@
 import { warn } from '#platform';
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { OpenSource, Restored } from '../../base/contract/source.js';
-import type { FeedId, Task } from '../../base/contract/task.js';
+import type { StreamId, Task } from '../../base/contract/task.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import {
@@ -87,7 +87,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   private restoreMore: (() => void) | undefined;
   private known: KnownOutcomes | undefined;
   private readonly stream: KeptStream;
-  private pool: { readonly dispatcher: Dispatcher; readonly feed: FeedId } | undefined;
+  private pool: { readonly dispatcher: Dispatcher; readonly feed: StreamId } | undefined;
   private crashes: CrashFile | undefined;
   private source: JournalSource | undefined;
   private watch: CrashWatch | undefined;
@@ -126,7 +126,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     return this.options.ordered;
   }
 
-  join(dispatcher: Dispatcher, feed: FeedId): void {
+  join(dispatcher: Dispatcher, feed: StreamId): void {
     this.pool = { dispatcher, feed };
   }
 

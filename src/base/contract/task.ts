@@ -5,7 +5,7 @@ import type { TransferList } from './transfer-list.js';
 export type WorkerId = number;
 
 /** Id of a feed, which is one stream of tasks in a pool: a mission, one `solve()`, or all `run()` calls of a solver. */
-export type FeedId = number;
+export type StreamId = number;
 
 /**
  * Id of a lease, which is a task handed to a worker. Each worker counts from 0 and never reuses an id, so a late answer
@@ -45,7 +45,7 @@ export interface MultiResultState {
 export interface Task extends KeyAndPriority {
   /** Unique in the pool, in pull order. */
   readonly id: number;
-  readonly feed: FeedId;
+  readonly feed: StreamId;
   /** Pull order within its feed, from 0. */
   readonly index: number;
   /** Queueing order within its feed, child tasks included, from 0. */

@@ -1,4 +1,4 @@
-import type { FeedId } from '../../base/contract/task.js';
+import type { StreamId } from '../../base/contract/task.js';
 import type { Command, PlanEvent, PlanNote } from './model/events-and-commands.js';
 import { newPlanState, type PlanConfig, type PlanState, type PlanView } from './model/plan-state.js';
 import { wantedWorkers } from './model/running-totals.js';
@@ -46,7 +46,7 @@ export class Planner {
   }
 
   /** Whether results that the consumer of a feed takes need no new plan. */
-  hasAmpleRoom(id: FeedId): boolean {
+  hasAmpleRoom(id: StreamId): boolean {
     const feed = this.own.feeds.get(id);
     return feed !== undefined && hasAmpleRoom(this.own, feed);
   }

@@ -1,6 +1,6 @@
 import { type Channel, channel } from 'node:diagnostics_channel';
 import type { Observer } from '../../base/contract/pool-observer.js';
-import type { FeedId, Task } from '../../base/contract/task.js';
+import type { StreamId, Task } from '../../base/contract/task.js';
 
 const start: Channel = channel('rearguard:task:start');
 const end: Channel = channel('rearguard:task:end');
@@ -16,7 +16,7 @@ const phases: Channel = channel('rearguard:pool:phase');
 export function channels(pool: string, inContext: (work: () => void) => void): Observer {
   /** The last attempt of each task for which a start was published. */
   const publishedStarts = new WeakMap<Task, number>();
-  let solvers: ReadonlyMap<FeedId, string> | undefined;
+  let solvers: ReadonlyMap<StreamId, string> | undefined;
   const describeTask = ({ id, index, value, feed }: Task) => {
     const solver = solvers?.get(feed);
     return { pool, taskId: id, index, task: value, ...(solver && { solver }) };

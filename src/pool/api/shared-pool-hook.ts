@@ -1,4 +1,4 @@
-import type { CheckedWorker } from '../../crew/check-worker.js';
+import type { CheckedWorker } from '../../workers/check-worker.js';
 import type { CheckedPoolOptions } from '../options/pool-option-rules.js';
 import type { Pool } from './pool.js';
 

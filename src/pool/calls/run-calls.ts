@@ -1,5 +1,5 @@
 import type { Source } from '../../base/contract/source.js';
-import type { FeedId } from '../../base/contract/task.js';
+import type { StreamId } from '../../base/contract/task.js';
 import type { KeyRules } from '../../base/contract/task-queue.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import { makeQueue } from '../../dispatch/queue/make-queue.js';
@@ -8,14 +8,14 @@ import type { ReuseWatch } from '../reused-task-warning.js';
 import { AbortableCalls } from './abort-calls.js';
 
 /** Id of the feed that holds the `run()` calls that name no solver. It has no scheduler, so it is not a member of the quorum. */
-export const RUN_FEED: FeedId = 0;
+export const RUN_FEED: StreamId = 0;
 export const NO_SOURCE: Source = { request: () => undefined, close: () => undefined, dropped: 0 };
 /** Number of workers that may be lost while they run the same `run()` call, unless the call says otherwise. */
 const CALL_ATTEMPTS = 3;
 
 /** Runs all single tasks of one solver (`run()` calls) as one feed, which is opened by the first call. */
 export class RunCalls {
-  readonly feed: FeedId;
+  readonly feed: StreamId;
   readonly solver: string | undefined;
   private count = 0;
   private readonly dispatcher: Dispatcher;
@@ -29,7 +29,7 @@ export class RunCalls {
     dispatcher: Dispatcher,
     sink: PromiseSink,
     now: () => number,
-    feed: FeedId,
+    feed: StreamId,
     solver: string | undefined,
     keyRules: KeyRules | undefined,
     reuse?: ReuseWatch,

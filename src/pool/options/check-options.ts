@@ -8,8 +8,8 @@ import type {
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { bareObject } from '../../base/interop/pollution.js';
-import { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
 import { checkAll, type Rule, type Rules, reading } from '../../platform/option-rules.js';
+import { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 import { rateRule } from './key-option-rules.js';
 import { type CheckedPoolOptions, callRules, poolRules, sizeRule } from './pool-option-rules.js';
 import {
@@ -21,7 +21,7 @@ import {
   taskRules,
 } from './solve-option-rules.js';
 
-export { type CheckedWorker, checkWorker } from '../../crew/check-worker.js';
+export { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 export type { CheckedPoolOptions } from './pool-option-rules.js';
 export type { CheckedSolveOptions, CheckedTaskOptions } from './solve-option-rules.js';
 

@@ -2,7 +2,6 @@ import { nodeRules } from '#node-option-rules';
 import { isDevelopment, warn } from '#platform';
 import type { OpenPoolOptions, PoolOptions, Recycle } from '../../base/contract/pool-options.js';
 import { type CloneCheck, CloneWarning } from '../../base/serialization/clone-warning.js';
-import { serializerRule } from '../../crew/check-worker.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
   byteCount,
@@ -24,6 +23,7 @@ import {
   text,
   whole,
 } from '../../platform/option-rules.js';
+import { serializerRule } from '../../workers/check-worker.js';
 import { type KeyOptions, keyOptionRules, rateRule } from './key-option-rules.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
 

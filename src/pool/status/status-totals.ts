@@ -1,5 +1,5 @@
 import type { Phase, PoolStatus, SolverStatus } from '../../base/contract/pool-status.js';
-import type { FeedId } from '../../base/contract/task.js';
+import type { StreamId } from '../../base/contract/task.js';
 import type { PlanView, SolverLedger } from '../../dispatch/plan/model/plan-state.js';
 import type { FeedView, View } from '../../dispatch/plan/model/view.js';
 import { withText } from './status-text.js';
@@ -9,7 +9,7 @@ import type { PlainStatus } from './throughput.js';
 export function statusOf(
   phase: Phase,
   state: PlanView,
-  totals: (feed: FeedId) => number | undefined,
+  totals: (feed: StreamId) => number | undefined,
   rest: Pick<PlainStatus, 'closing' | 'dropped' | 'lostWorkers' | 'lingering' | 'workers'>,
 ): Omit<PlainStatus, 'queuedMs' | 'ranMs'> {
   const sum = closedCounts(state);

@@ -1,7 +1,7 @@
 import { DurationHistogram } from '../../base/collections/histogram.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
-import type { FeedId, Task } from '../../base/contract/task.js';
+import type { StreamId, Task } from '../../base/contract/task.js';
 
 /** Number of tasks that are sampled from a batch. They are evenly spread, and each stands for its neighbours. */
 const SAMPLES = 8;
@@ -11,7 +11,7 @@ export class TaskDurations implements Observer {
   readonly queued: DurationHistogram = new DurationHistogram();
   readonly ran: DurationHistogram = new DurationHistogram();
   private readonly bySolver = new Map<string, TaskDurations>();
-  private solvers: ReadonlyMap<FeedId, string> | undefined;
+  private solvers: ReadonlyMap<StreamId, string> | undefined;
 
   read(): Pick<PoolStatus, 'queuedMs' | 'ranMs'> {
     return { queuedMs: this.queued.read(), ranMs: this.ran.read() };
@@ -23,7 +23,7 @@ export class TaskDurations implements Observer {
     return this.bySolver.get(solver) as TaskDurations;
   }
 
-  attached(solvers: ReadonlyMap<FeedId, string>): void {
+  attached(solvers: ReadonlyMap<StreamId, string>): void {
     this.solvers = solvers;
   }
 

@@ -3,7 +3,7 @@ import { warn } from '#platform';
 import type { StopRequest, Supplier } from '../../base/contract/pipeline.js';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { Restored, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
-import type { FeedId, Task } from '../../base/contract/task.js';
+import type { StreamId, Task } from '../../base/contract/task.js';
 import { asSourceError } from '../../base/errors/as-source-error.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { PoolClosedError, StreamCounts } from '../../base/errors/error-classes.js';
@@ -45,7 +45,7 @@ export interface FeedPool extends ByteLimitOptions {
  * memory.
  */
 export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
-  readonly id: FeedId;
+  readonly id: StreamId;
   readonly request: FeedRequest;
   /** All tasks are settled and delivered, and the scheduler is gone. */
   hasEnded = false;
@@ -89,7 +89,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   private member: MemberHandle | undefined;
 
   /** `ended` is called once, when all tasks are delivered and the scheduler is gone. */
-  constructor(id: FeedId, request: FeedRequest, pool: FeedPool, ended: (feed: FeedLifecycle) => void) {
+  constructor(id: StreamId, request: FeedRequest, pool: FeedPool, ended: (feed: FeedLifecycle) => void) {
     this.id = id;
     this.request = request;
     this.pool = pool;

@@ -5,7 +5,6 @@ import type { OpenSource } from '../../base/contract/source.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import { markTasks } from '../../base/task-marks.js';
-import { schedulerThread } from '../../crew/link/thread/scheduler-thread.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { refusal } from '../../platform/option-rules.js';
@@ -16,6 +15,7 @@ import { fromWritableStream } from '../../scheduler/adapters/from-writable-strea
 import { sourceOf } from '../../scheduler/open-scheduler.js';
 import { isDropping } from '../../scheduler/overflow-buffer.js';
 import { sourceInContext } from '../../scheduler/source-in-context.js';
+import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 import { keyRulesOf } from '../options/key-option-rules.js';
 import type { Ending, FeedRequest } from '../pool-types.js';

@@ -1,4 +1,4 @@
-import type { FeedId } from '../../base/contract/task.js';
+import type { StreamId } from '../../base/contract/task.js';
 import type { EarlyEnd } from '../../quorum/early-end.js';
 import { RUN_FEED } from '../calls/run-calls.js';
 import type { FeedHandle, FeedRequest } from '../pool-types.js';
@@ -12,8 +12,8 @@ export interface FeedsConfig extends FeedPool {
 /** The open streams of tasks of a pool. The scheduler of each is a member of the quorum. */
 export class Feeds {
   private readonly open = new Map<number, FeedLifecycle>();
-  private readonly totals = new Map<FeedId, number>();
-  private nextId: FeedId = RUN_FEED + 1;
+  private readonly totals = new Map<StreamId, number>();
+  private nextId: StreamId = RUN_FEED + 1;
   private droppedBefore = 0;
   private readonly config: FeedsConfig;
 
@@ -43,12 +43,12 @@ export class Feeds {
   }
 
   /** Number of tasks that was announced for a stream by its `total` option. */
-  total(id: FeedId): number | undefined {
+  total(id: StreamId): number | undefined {
     return this.totals.get(id);
   }
 
   /** Returns an id that no other feed has. */
-  newId(): FeedId {
+  newId(): StreamId {
     return this.nextId++;
   }
 

@@ -1,11 +1,11 @@
 import type { OpenSource } from '../../base/contract/source.js';
-import type { FeedId } from '../../base/contract/task.js';
+import type { StreamId } from '../../base/contract/task.js';
 import type { HoldingIterator } from '../../base/interop/held.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
-import type { CheckedWorker } from '../../crew/check-worker.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { ResultConsumer } from '../../results/make-sink.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
+import type { CheckedWorker } from '../../workers/check-worker.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 
 /** The results of `iterate` or `transform`. */
@@ -38,7 +38,7 @@ export type MakeSink = (
 /** One run of a stream: its source and its sink, with a journal between them and the pool. */
 export interface KeptRun {
   /** Called before the source is opened. */
-  join(dispatcher: Dispatcher, feed: FeedId): void;
+  join(dispatcher: Dispatcher, feed: StreamId): void;
   readonly open: OpenSource<unknown>;
   sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink;
 }

@@ -1,6 +1,6 @@
 import type { Member, MemberState } from '../../../src/base/contract/quorum.js';
-import { type CrewSize, growth, surplus, targetSize } from '../../../src/crew/crew-size.js';
-import { MAX_FAILURES } from '../../../src/crew/restart-policy.js';
+import { type CrewSize, growth, surplus, targetSize } from '../../../src/workers/crew-size.js';
+import { MAX_FAILURES } from '../../../src/workers/restart-policy.js';
 import { must } from './broken.js';
 import {
   boot,

@@ -13,8 +13,8 @@ import {
 import { createSharedBuffer, ThreadMemory } from '../../../src/base/wire/shared-memory.js';
 import { RevocableTasks } from '../../../src/base/wire/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
-import type { Link, LinkEvents, OpenLink } from '../../../src/crew/link/link.js';
 import { SolverRuntime } from '../../../src/worker/solver-runtime.js';
+import type { Link, LinkEvents, OpenLink } from '../../../src/workers/link/link.js';
 
 /** Returns a random integer that is at least 0 and less than `below`. */
 export type Random = (below: number) => number;

@@ -1,5 +1,5 @@
 import type { MemberState } from '../../../src/base/contract/quorum.js';
-import type { WorkerPhase } from '../../../src/crew/worker-slot.js';
+import type { WorkerPhase } from '../../../src/workers/worker-slot.js';
 import type { TaskScript } from './script.js';
 
 /** A lease on its way between ledger and worker. */

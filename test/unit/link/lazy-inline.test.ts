@@ -1,9 +1,9 @@
 import { firstValueFrom, toArray } from 'rxjs';
 import { describe, expect, test, vi } from 'vitest';
 import type { SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
-import * as now from '../../../src/crew/link/inline/eager-inline.js';
-import * as later from '../../../src/crew/link/inline/lazy-inline.js';
 import { openPool } from '../../../src/pool/api/open-pool.js';
+import * as now from '../../../src/workers/link/inline/eager-inline.js';
+import * as later from '../../../src/workers/link/inline/lazy-inline.js';
 import { broadcast, stop, tasks } from '../worker/manual-solver-runtime.js';
 import { fault, watch } from './watched-inline-link.js';
 

@@ -3,9 +3,9 @@ import { describe, expect, it, vi } from 'vitest';
 import { unpack } from '../../../src/base/serialization/pack-values.js';
 import type { Packed } from '../../../src/base/serialization/value-format.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
-import type { SchedulerThread } from '../../../src/crew/link/scheduler-link.js';
-import { schedulerThread } from '../../../src/crew/link/thread/scheduler-thread.js';
 import type { ThreadEvents } from '../../../src/platform/platform-types.js';
+import type { SchedulerThread } from '../../../src/workers/link/scheduler-link.js';
+import { schedulerThread } from '../../../src/workers/link/thread/scheduler-thread.js';
 
 /** The thread of the current test. It does nothing by itself. */
 const fake = vi.hoisted(() => ({ current: undefined as FakeThread | undefined, warnings: [] as string[] }));

@@ -8,11 +8,11 @@ import { type LeaseBlock, tagOf } from '../../../src/base/wire/shared-lease-stat
 import { ThreadMemory } from '../../../src/base/wire/shared-memory.js';
 import { TaskClaims } from '../../../src/base/wire/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
-import type { Link, Loss } from '../../../src/crew/link/link.js';
-import { threadLinks } from '../../../src/crew/link/thread/thread-link.js';
 import { NodeLingeringThreads } from '../../../src/platform/node/lingering-threads.js';
 import type { ThreadEvents } from '../../../src/platform/platform-types.js';
 import { isAborted, markBegun } from '../../../src/worker/lease-state-writer.js';
+import type { Link, Loss } from '../../../src/workers/link/link.js';
+import { threadLinks } from '../../../src/workers/link/thread/thread-link.js';
 import { tasks } from '../worker/manual-solver-runtime.js';
 
 /** The thread of the current test. It does nothing by itself. */

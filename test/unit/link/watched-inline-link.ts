@@ -2,8 +2,8 @@ import type { LinkFault } from '../../../src/base/contract/link-fault.js';
 import type { Solve, SolverHooks } from '../../../src/base/contract/solver.js';
 import type { RunningLease } from '../../../src/base/wire/shared-lease-state.js';
 import type { UpFrame } from '../../../src/base/wire/worker-frames.js';
-import { type InlineLinkConfig, inlineLinks } from '../../../src/crew/link/inline/inline-link.js';
-import type { Link, Loss } from '../../../src/crew/link/link.js';
+import { type InlineLinkConfig, inlineLinks } from '../../../src/workers/link/inline/inline-link.js';
+import type { Link, Loss } from '../../../src/workers/link/link.js';
 
 interface Given extends Partial<InlineLinkConfig> {
   readonly hooks?: SolverHooks;

@@ -3,8 +3,8 @@ import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, test } from 'vitest';
 import type { SolverModule } from '../../../src/base/contract/solver.js';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
-import { inlineLinks } from '../../../src/crew/link/inline/inline-link.js';
 import { checkWorker } from '../../../src/pool/options/check-options.js';
+import { inlineLinks } from '../../../src/workers/link/inline/inline-link.js';
 
 const node = ['file:', 'data:'];
 const browser = ['http:', 'https:', 'blob:', 'data:'];

@@ -1,7 +1,7 @@
 import type { MemberState } from '../../../src/base/contract/quorum.js';
 import { encodeError } from '../../../src/base/wire/encode-error.js';
-import type { SchedulerThreadEvents } from '../../../src/crew/link/scheduler-link.js';
 import type { StartScheduler } from '../../../src/scheduler/adapters/from-thread.js';
+import type { SchedulerThreadEvents } from '../../../src/workers/link/scheduler-link.js';
 
 /** A fake thread that the test controls. It records the frames it gets. */
 export class FakeThread {

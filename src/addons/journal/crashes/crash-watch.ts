@@ -1,5 +1,5 @@
 import { warn } from '#platform';
-import type { FeedId, LeaseId, Task } from '../../../base/contract/task.js';
+import type { LeaseId, StreamId, Task } from '../../../base/contract/task.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
 import type { Dispatcher, DispatchGate, FeedView, GateState, WorkerView } from '../../../pool/extension.js';
 import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';
@@ -13,7 +13,7 @@ const NARROWING = 16;
 /** What the watch needs of the run that it belongs to. */
 export interface WatchRun {
   readonly dispatcher: Dispatcher;
-  readonly feed: FeedId;
+  readonly feed: StreamId;
   /** Number of failed tasks that this run solves again. They may come before those that were under way. */
   readonly retried: number;
   /** Returns a name by which the next run knows the task. */

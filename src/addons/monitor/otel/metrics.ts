@@ -1,7 +1,7 @@
 import type { Meter, ObservableResult } from '@opentelemetry/api';
 import type { Observer } from '../../../base/contract/pool-observer.js';
 import type { PoolStatus, SolverStatus } from '../../../base/contract/pool-status.js';
-import type { FeedId, Task } from '../../../base/contract/task.js';
+import type { StreamId, Task } from '../../../base/contract/task.js';
 
 const SECOND_MS = 1000;
 
@@ -63,7 +63,7 @@ export function meters(meter: Meter, pool: string, status: () => PoolStatus): { 
     }
   };
   workers.addCallback(reportWorkers);
-  let solvers: ReadonlyMap<FeedId, string> | undefined;
+  let solvers: ReadonlyMap<StreamId, string> | undefined;
   const attributesOf = (task: Task | undefined) => withSolver(task && solvers?.get(task.feed));
   const observer: Observer = {
     attached(ofFeeds) {

@@ -2,7 +2,7 @@ import type { Attributes, Context, Span, Tracer } from '@opentelemetry/api';
 import { context, propagation, ROOT_CONTEXT, SpanStatusCode, trace } from '#opentelemetry';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { FeedId, Task } from '../../../base/contract/task.js';
+import type { StreamId, Task } from '../../../base/contract/task.js';
 
 /** An open span, the number of tasks that it is still open for, and the context that their solvers receive. */
 interface Open {
@@ -17,10 +17,10 @@ interface Open {
  */
 export class Spans implements Observer {
   /** Contexts in which streams were opened, and in which unsettled calls were made. */
-  private readonly feeds = new Map<FeedId, Context>();
+  private readonly feeds = new Map<StreamId, Context>();
   private readonly calls = new Map<string, Context>();
   private readonly open = new Map<Task, Open>();
-  private solvers: ReadonlyMap<FeedId, string> | undefined;
+  private solvers: ReadonlyMap<StreamId, string> | undefined;
   private readonly tracer: Tracer;
   private readonly pool: string;
   private readonly each: 'task' | 'batch';
@@ -31,16 +31,16 @@ export class Spans implements Observer {
     this.each = each;
   }
 
-  attached(solvers: ReadonlyMap<FeedId, string>): void {
+  attached(solvers: ReadonlyMap<StreamId, string>): void {
     this.solvers = solvers;
   }
 
-  opened(feed: FeedId, isOfCalls?: boolean): void {
+  opened(feed: StreamId, isOfCalls?: boolean): void {
     // Each `run()` call has a context of its own.
     if (!isOfCalls) this.feeds.set(feed, context.active());
   }
 
-  called(feed: FeedId, index: number): void {
+  called(feed: StreamId, index: number): void {
     this.calls.set(`${feed}/${index}`, context.active());
   }
 
@@ -90,7 +90,7 @@ export class Spans implements Observer {
     }
   }
 
-  over(feed: FeedId): void {
+  over(feed: StreamId): void {
     this.feeds.delete(feed);
   }
 

@@ -1,6 +1,6 @@
 import { ArrayQueue } from '../../../base/collections/array-queue.js';
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { FeedId, KeyAndPriority, Marks, Task } from '../../../base/contract/task.js';
+import type { KeyAndPriority, Marks, StreamId, Task } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { movedArguments, unwrapMove } from '../../../base/interop/moved-value.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
@@ -224,7 +224,7 @@ export function drainFeed(state: PlanState, event: PlanEvent & { type: 'feed-dra
   commands.push({ type: 'close-source', feed: id });
 }
 
-export function endSource(state: PlanState, id: FeedId): void {
+export function endSource(state: PlanState, id: StreamId): void {
   const feed = changeFeed(state, id);
   if (!feed) return;
   feed.sourceOpen = false;

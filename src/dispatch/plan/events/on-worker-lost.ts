@@ -1,6 +1,6 @@
 import type { LeaseId, WorkerId } from '../../../base/contract/task.js';
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
-import type { Loss } from '../../../crew/link/link.js';
+import type { Loss } from '../../../workers/link/link.js';
 import { changeFeed, markWorkerChanged } from '../model/change-tracking.js';
 import type { Command } from '../model/events-and-commands.js';
 import type { OwnTask } from '../model/own-task.js';

@@ -1,10 +1,10 @@
-import type { FeedId } from '../../../base/contract/task.js';
+import type { StreamId } from '../../../base/contract/task.js';
 import type { Feed, PlanState, WorkerLedger } from './plan-state.js';
 
 /**
  * Returns a feed that is about to change and marks it; undefined if the feed is over. Unmarked feeds are not processed.
  */
-export function changeFeed(state: PlanState, id: FeedId): Feed | undefined {
+export function changeFeed(state: PlanState, id: StreamId): Feed | undefined {
   const feed = state.feeds.get(id);
   if (feed) markFeedChanged(state, feed);
   return feed;

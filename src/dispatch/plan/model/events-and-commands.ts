@@ -1,10 +1,10 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import type { Rate } from '../../../base/contract/pool-options.js';
 import type { Restored } from '../../../base/contract/source.js';
-import type { FeedId, KeyAndPriority, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { KeyAndPriority, LeaseId, StreamId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { PartsRun } from '../../../base/wire/worker-frames.js';
-import type { Loss } from '../../../crew/link/link.js';
+import type { Loss } from '../../../workers/link/link.js';
 import type { DispatchGate } from './dispatch-gate.js';
 import type { FeedConfig, FeedCounters } from './feed.js';
 
@@ -44,7 +44,7 @@ export type PlanEvent =
   /** The source or `run()` delivered tasks. */
   | {
       readonly type: 'pulled';
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly values: readonly unknown[];
       /** One mark for each value; undefined if the feed has no marks. */
       readonly marks?: readonly KeyAndPriority[] | undefined;
@@ -69,21 +69,21 @@ export type PlanEvent =
   /** The source delivered tasks that have their outcome already. */
   | {
       readonly type: 'restored';
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly tasks: Restored;
       readonly at: number;
     }
   /** The request to the source has returned. Tasks that were available at once have already been reported. */
-  | { readonly type: 'asked'; readonly feed: FeedId }
+  | { readonly type: 'asked'; readonly feed: StreamId }
   /** No more tasks will come: the source ended, failed or was closed. */
-  | { readonly type: 'source-ended'; readonly feed: FeedId }
+  | { readonly type: 'source-ended'; readonly feed: StreamId }
   /** Take no more tasks from the source. `source-ended` follows once it is closed. With `makesRoom`, no task waits for the count of results any more. */
-  | { readonly type: 'feed-drained'; readonly feed: FeedId; readonly makesRoom?: boolean }
-  | { readonly type: 'feed-cancelled'; readonly feed: FeedId; readonly reason: unknown; readonly at: number }
+  | { readonly type: 'feed-drained'; readonly feed: StreamId; readonly makesRoom?: boolean }
+  | { readonly type: 'feed-cancelled'; readonly feed: StreamId; readonly reason: unknown; readonly at: number }
   /** Cancel the tasks with these indices that are cancellable, and their descendants. */
   | {
       readonly type: 'tasks-cancelled';
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly indices: readonly number[];
       readonly reason: unknown;
       readonly at: number;
@@ -91,17 +91,17 @@ export type PlanEvent =
   /** Finish only tasks that have started. Everything that waits is cancelled, now and later. */
   | { readonly type: 'given-up'; readonly reason: unknown }
   /** No worker can be started: cancel the tasks in the queue of a feed, which stays open. */
-  | { readonly type: 'no-workers'; readonly feed: FeedId; readonly reason: unknown }
+  | { readonly type: 'no-workers'; readonly feed: StreamId; readonly reason: unknown }
   | { readonly type: 'rate-changed'; readonly rate: Rate | undefined }
   /** After `paused`, nothing is handed out until `resumed`. */
   | { readonly type: 'paused' | 'resumed' }
   /** The time set by the `wake` command has come. */
   | { readonly type: 'woken' }
-  | { readonly type: 'consumed'; readonly feed: FeedId; readonly count: number }
+  | { readonly type: 'consumed'; readonly feed: StreamId; readonly count: number }
   /** So many more outcomes without a result wait for the consumer, or fewer. */
-  | { readonly type: 'untold'; readonly feed: FeedId; readonly count: number }
+  | { readonly type: 'untold'; readonly feed: StreamId; readonly count: number }
   /** Tasks of the feed wait for their consumer, and others find no worker. */
-  | { readonly type: 'holds-pool'; readonly feed: FeedId }
+  | { readonly type: 'holds-pool'; readonly feed: StreamId }
   /** Tasks wait for held workers, and no spare worker can be started. */
   | { readonly type: 'no-spare-worker' }
   | { readonly type: 'retries-due'; readonly tasks: readonly Task[] }
@@ -174,7 +174,7 @@ export type PlanNote =
   /** So many tasks were sent, and it took `copyingMs` to copy them. */
   | {
       readonly type: 'sent';
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly count: number;
       readonly copyingMs: number;
       readonly at: number;
@@ -184,21 +184,21 @@ export type PlanNote =
   /** Ends `no-spare-worker`. */
   | { readonly type: 'can-add-worker' }
   /** Like `consumed`, for a feed in which no task waits for room: see `hasAmpleRoom`. */
-  | { readonly type: 'consumed-at-once'; readonly feed: FeedId; readonly count: number };
+  | { readonly type: 'consumed-at-once'; readonly feed: StreamId; readonly count: number };
 
 /** A command that `plan` returns. Commands are executed in order. */
 export type Command =
   /** Child tasks were queued. The outcome of their parent follows. */
   | {
       readonly type: 'enqueued';
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly parent: Task;
       readonly tasks: readonly Task[];
     }
   | {
       readonly type: 'lease';
       readonly worker: WorkerId;
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly first: LeaseId;
       readonly tasks: readonly Task[];
       /** Number of results that each task may send for now; 0 if each task can have only one result. */
@@ -211,7 +211,7 @@ export type Command =
   | { readonly type: 'abort'; readonly worker: WorkerId; readonly leases: LeaseId[]; readonly reason: unknown }
   | {
       readonly type: 'deliver';
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly worker: WorkerId;
       readonly tasks: readonly Task[];
       readonly values: readonly unknown[];
@@ -221,17 +221,17 @@ export type Command =
   /** Deliver partial results. They do not settle their task. */
   | {
       readonly type: 'parts';
-      readonly feed: FeedId;
+      readonly feed: StreamId;
       readonly worker: WorkerId;
       readonly task: Task;
       readonly values: readonly unknown[];
     }
   /** A task is done. Its results were delivered before. */
-  | { readonly type: 'ended'; readonly feed: FeedId; readonly task: Task }
-  | { readonly type: 'fail'; readonly feed: FeedId; readonly task: Task; readonly last: FailedAttempt }
+  | { readonly type: 'ended'; readonly feed: StreamId; readonly task: Task }
+  | { readonly type: 'fail'; readonly feed: StreamId; readonly task: Task; readonly last: FailedAttempt }
   /** End the stream with an error, after the outcomes that came before. */
-  | { readonly type: 'fatal'; readonly feed: FeedId; readonly error: unknown }
-  | { readonly type: 'cancel'; readonly feed: FeedId; readonly tasks: readonly Task[]; readonly reason: unknown }
+  | { readonly type: 'fatal'; readonly feed: StreamId; readonly error: unknown }
+  | { readonly type: 'cancel'; readonly feed: StreamId; readonly tasks: readonly Task[]; readonly reason: unknown }
   | { readonly type: 'retry'; readonly task: Task; readonly afterMs: number }
   /** Only for observers: the solver has asked to run the task later. The plan keeps that time itself. */
   | { readonly type: 'postponed'; readonly task: Task; readonly last: FailedAttempt; readonly afterMs: number }
@@ -241,10 +241,10 @@ export type Command =
   /** Find out whether a signal has caused the last failure of the task, then report `doubt-ended`. */
   | { readonly type: 'doubt'; readonly task: Task; readonly last: FailedAttempt }
   /** Request `count` tasks from the source, then report `asked`. */
-  | { readonly type: 'pull'; readonly feed: FeedId; readonly count: number }
+  | { readonly type: 'pull'; readonly feed: StreamId; readonly count: number }
   /** Report `woken` at this time, instead of any time set before; `undefined` cancels the timer. */
   | { readonly type: 'wake'; readonly at: number | undefined }
   /** Close the source, then report `source-ended`. */
-  | { readonly type: 'close-source'; readonly feed: FeedId }
+  | { readonly type: 'close-source'; readonly feed: StreamId }
   /** Every task of the feed has its outcome, and no more can come. */
-  | { readonly type: 'feed-over'; readonly feed: FeedId; readonly counts: Readonly<FeedCounters> };
+  | { readonly type: 'feed-over'; readonly feed: StreamId; readonly counts: Readonly<FeedCounters> };

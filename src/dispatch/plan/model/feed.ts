@@ -1,6 +1,6 @@
 import type { Heap } from '../../../base/collections/heap.js';
 import type { Rerun } from '../../../base/contract/pool-options.js';
-import type { FeedId, LeaseId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { LeaseId, StreamId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { TaskQueue } from '../../../base/contract/task-queue.js';
 import type { ByteLimit } from './look-ahead.js';
 import type { ResultOrder } from './result-order.js';
@@ -8,7 +8,7 @@ import type { Families } from './task-families.js';
 
 /** What the dispatch must know about a feed. */
 export interface FeedConfig {
-  readonly id: FeedId;
+  readonly id: StreamId;
   /** Name of the solver of its tasks, if the workers have named solvers. */
   readonly solver?: string | undefined;
   queue: TaskQueue;

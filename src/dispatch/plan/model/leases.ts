@@ -1,4 +1,4 @@
-import type { FeedId, LeaseId, Task } from '../../../base/contract/task.js';
+import type { LeaseId, StreamId, Task } from '../../../base/contract/task.js';
 import { type RunningLease, tagOf } from '../../../base/wire/shared-lease-state.js';
 import type { OwnTask } from './own-task.js';
 import { ABANDONED, type Abandonment, type WorkerLedger } from './plan-state.js';
@@ -101,7 +101,7 @@ export function abandonLeases(
 }
 
 /** Returns a worker's open leases for tasks of one feed. */
-export function leasesOfFeed({ openLeases, firstOpenLease }: WorkerLedger, feed: FeedId): LeaseId[] {
+export function leasesOfFeed({ openLeases, firstOpenLease }: WorkerLedger, feed: StreamId): LeaseId[] {
   const leases: LeaseId[] = [];
   openLeases.forEach((entry, at) => {
     if (typeof entry === 'object' && entry.feed === feed) leases.push(firstOpenLease + at);

@@ -1,7 +1,7 @@
 import { SortedIds } from '../../../base/collections/ids-by-load.js';
 import { IndexedPriorityQueue } from '../../../base/collections/indexed-priority-queue.js';
 import type { Rate } from '../../../base/contract/pool-options.js';
-import type { FeedId, Task, WorkerId } from '../../../base/contract/task.js';
+import type { StreamId, Task, WorkerId } from '../../../base/contract/task.js';
 import type { SendTime } from '../../../base/contract/task-queue.js';
 import type { DispatchGate } from './dispatch-gate.js';
 import type { Feed, FeedCounters } from './feed.js';
@@ -101,7 +101,7 @@ export interface PlanState {
   canAddWorker: boolean;
   readonly totals: RunningTotals;
   /** Ordered feeds with in-flight tasks that have sent partial results. */
-  readonly emittingOrderedFeeds: Set<FeedId>;
+  readonly emittingOrderedFeeds: Set<StreamId>;
   /** Feeds in which something rests. */
   readonly restingFeeds: Set<Feed>;
   readonly closedFeedCounts: FeedCounters;

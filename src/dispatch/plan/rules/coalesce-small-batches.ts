@@ -1,4 +1,4 @@
-import type { FeedId } from '../../../base/contract/task.js';
+import type { StreamId } from '../../../base/contract/task.js';
 import { markForRanking } from '../model/change-tracking.js';
 import {
   type Feed,
@@ -33,7 +33,7 @@ export function coalesceSmallBatches(state: PlanState): number | undefined {
   const { heldBack, unranked, now } = state;
   const lateAfter = coalesceDelay(state);
   while (heldBack.least !== undefined && heldBack.least + lateAfter <= now) {
-    const late = state.feeds.get(heldBack.first as FeedId) as Feed;
+    const late = state.feeds.get(heldBack.first as StreamId) as Feed;
     heldBack.delete(late.id);
     markForRanking(state, late);
   }

@@ -1,4 +1,4 @@
-import type { FeedId } from '../../../base/contract/task.js';
+import type { StreamId } from '../../../base/contract/task.js';
 import { changeFeed } from '../model/change-tracking.js';
 import { isFeedClosed, type PlanState } from '../model/plan-state.js';
 
@@ -7,7 +7,7 @@ export function advanceQueues(state: PlanState): void {
   const { now, queueTimers } = state;
   state.sendTime = { at: now };
   while (queueTimers.least !== undefined && queueTimers.least <= now) {
-    const id = queueTimers.first as FeedId;
+    const id = queueTimers.first as StreamId;
     changeFeed(state, id);
     queueTimers.forget(id);
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { shouldRecycle } from '../../../src/crew/recycle-policy.js';
+import { shouldRecycle } from '../../../src/workers/recycle-policy.js';
 import { Crewing } from './fake-link.js';
 
 const fresh = { share: 1, answered: 0, inHand: 0, aged: false, memory: undefined };

@@ -2,8 +2,8 @@ import { VirtualTimeScheduler } from 'rxjs';
 import type { LeaseId } from '../../../src/base/contract/task.js';
 import type { RunningLease } from '../../../src/base/wire/shared-lease-state.js';
 import type { DownFrame, MemoryUse } from '../../../src/base/wire/worker-frames.js';
-import { Crew, type CrewConfig } from '../../../src/crew/crew.js';
-import type { Link, LinkEvents, Loss } from '../../../src/crew/link/link.js';
+import { Crew, type CrewConfig } from '../../../src/workers/crew.js';
+import type { Link, LinkEvents, Loss } from '../../../src/workers/link/link.js';
 
 /** A fake worker that the test controls. */
 export class FakeLink implements Link {

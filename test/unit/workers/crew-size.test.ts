@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { growth, surplus, targetSize } from '../../../src/crew/crew-size.js';
+import { growth, surplus, targetSize } from '../../../src/workers/crew-size.js';
 import { Crewing } from './fake-link.js';
 
 const size = { min: 2, max: 5 };

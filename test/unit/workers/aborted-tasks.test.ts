@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
-import { AbortedTasks } from '../../../src/crew/aborted-tasks.js';
+import { AbortedTasks } from '../../../src/workers/aborted-tasks.js';
 
 /** Lease 1 is aborted. `looks` looks twice while these leases run. */
 function aborted() {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { lossOf } from '../../../src/crew/link/thread/thread-failure.js';
-import { forcedLoss, isOwnFault, restartDelay } from '../../../src/crew/restart-policy.js';
+import { lossOf } from '../../../src/workers/link/thread/thread-failure.js';
+import { forcedLoss, isOwnFault, restartDelay } from '../../../src/workers/restart-policy.js';
 
 describe('the replacement of a lost worker', () => {
   it('comes at once, then after waits that double up to 5 s, less a jitter of up to half', () => {
