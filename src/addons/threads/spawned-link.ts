@@ -56,11 +56,12 @@ export class SpawnedLink<W> implements Link {
       );
   }
 
-  send(frame: DownFrame): void {
+  send(frame: DownFrame): number {
     if (frame.type === 'stop') void this.terminate();
-    if (frame.type !== 'tasks' || !this.worker) return;
+    if (frame.type !== 'tasks' || !this.worker) return 0;
     this.tasks.set(frame.values[0] as object, this.worker.lastCall);
     this.worker.forget(this.tasks.values().next().value as number);
+    return 0;
   }
 
   /** Tells the crew that a task has ended. Returns false if the worker is gone. */
@@ -68,7 +69,7 @@ export class SpawnedLink<W> implements Link {
     if (this.phase === 'gone') return false;
     this.tasks.delete(task);
     const none = { failed: undefined, children: undefined, times: undefined, memory: undefined };
-    this.events.frame({ type: 'outcomes', leases: 0, values: [undefined], ranMs: 0, ...none });
+    this.events.frame({ type: 'outcomes', leases: 0, values: [undefined], bytes: 0, ranMs: 0, ...none });
     return true;
   }
 

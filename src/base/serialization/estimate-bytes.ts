@@ -5,49 +5,98 @@ export const SMALL_TASK_BYTES = 2048;
 
 /** What a number, or the reference to a value, takes. */
 const WORD = 8;
-/** Number of objects that are looked into. Any further one counts as a word. */
-const MAX_OBJECTS = 64;
-/** So many members are all looked at. */
-const MAX_FIELDS = 32;
-/** Number of members that stand for a longer list, a map or a set. */
-const SAMPLES = 8;
+/** The maximum number of objects that one estimate looks into. */
+const MAX_OBJECTS = 1024;
+/** Primitives and buffers are cheap to measure, so this many are read for each object that the budget allows. */
+const MEMBERS_PER_OBJECT = 32;
+/** Of many objects, few enough are sampled that each has this budget for the objects inside it. */
+const BUDGET_PER_SAMPLE = 4;
+const MIN_SAMPLES = 8;
 
 /**
- * Estimates how many bytes a value takes, from a sample of its members. A character counts as one byte, and shared
- * memory as none. It calls no getters of fields, and never throws.
+ * Estimates the size of a value that has not been serialized. A character counts as one byte, and shared memory as
+ * none. It calls no getters of fields, and never throws.
+ *
+ * The cost is bounded by a budget of objects. The members of an object share its budget, so a member with many small
+ * objects cannot hide a large buffer in another. Collections that exceed their budget are sampled.
  */
 export function estimateBytes(value: unknown): number {
+  if (!isObject(value)) return primitiveBytes(value);
   try {
-    return Math.min(bytesOf(value, []), Number.MAX_SAFE_INTEGER);
+    return Math.min(Math.round(objectBytes(value, MAX_OBJECTS, new Set())), Number.MAX_SAFE_INTEGER);
   } catch {
     // A proxy, or an object that imitates a known type. Cloning it will report the error.
     return WORD;
   }
 }
 
-function bytesOf(value: unknown, seen: object[]): number {
-  if (typeof value === 'string') return WORD + value.length;
-  if (typeof value !== 'object' || value === null || seen.length >= MAX_OBJECTS || seen.includes(value)) return WORD;
-  seen.push(value);
-  return WORD + contentOf(value, seen);
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+
+const primitiveBytes = (value: unknown): number => (typeof value === 'string' ? WORD + value.length : WORD);
+
+/** Returns the size of binary data, or undefined for any other object. */
+function binaryBytes(value: object): number | undefined {
+  // Views of one buffer usually follow each other, so each counts with its part.
+  if (ArrayBuffer.isView(value)) return binaryBytes(value.buffer) && value.byteLength;
+  const binary = value as Record<'byteLength' | 'size' | 'width' | 'height', number>;
+  switch ((value as { [Symbol.toStringTag]?: string })[Symbol.toStringTag]) {
+    case 'ArrayBuffer':
+      return binary.byteLength;
+    case 'SharedArrayBuffer':
+      return 0;
+    case 'Blob':
+    case 'File':
+      return binary.size;
+    case 'ImageData':
+    case 'ImageBitmap':
+      return 4 * binary.width * binary.height;
+    default:
+      return undefined;
+  }
 }
 
-function contentOf(value: object, seen: object[]): number {
-  // Views of one buffer usually follow each other, so each counts with its part.
-  if (ArrayBuffer.isView(value)) return Math.min(value.byteLength, contentOf(value.buffer, seen));
-  if ((value as ArrayBuffer)[Symbol.toStringTag] === 'ArrayBuffer') return (value as ArrayBuffer).byteLength;
+function objectBytes(value: object, budget: number, seen: Set<object>): number {
+  if (seen.has(value)) return WORD;
+  seen.add(value);
+  return WORD + (binaryBytes(value) ?? contentBytes(value, budget, seen));
+}
+
+function contentBytes(value: object, budget: number, seen: Set<object>): number {
+  const maxMembers = budget * MEMBERS_PER_OBJECT;
   if (value instanceof Map || value instanceof Set) {
-    const members = value[Symbol.iterator]();
-    const first = Array.from({ length: Math.min(value.size, SAMPLES) }, () => members.next().value);
-    return first.length && (contentOf(first, seen) * value.size) / first.length;
+    const entries = value[Symbol.iterator]();
+    const first = Array.from({ length: Math.min(value.size, maxMembers) }, () => entries.next().value);
+    const members = value instanceof Map ? first.flat() : first;
+    return first.length && (contentBytes(members, budget, seen) * value.size) / first.length;
   }
-  const keys = Array.isArray(value) ? undefined : Object.keys(value);
-  const { length } = keys ?? (value as unknown[]);
-  const samples = length <= MAX_FIELDS ? length : keys ? MAX_FIELDS : SAMPLES;
+  const keys = Array.isArray(value) ? undefined : Object.getOwnPropertyNames(value);
+  const nested: { readonly member: object; readonly weight: number }[] = [];
   let bytes = 0;
-  for (let sample = 0; sample < samples; sample++) {
-    const at = Math.floor((sample * length) / samples);
-    bytes += bytesOf(ownValue(value, keys?.[at] ?? `${at}`), seen);
-  }
-  return samples && Math.ceil((bytes * length) / samples);
+  sample((keys ?? (value as unknown[])).length, keys?.length ?? maxMembers, (index, weight) => {
+    const member = keys ? ownValue(value, keys[index] as string) : (value as unknown[])[index];
+    if (!isObject(member)) bytes += weight * primitiveBytes(member);
+    else if (binaryBytes(member) !== undefined) bytes += weight * objectBytes(member, 0, seen);
+    else nested.push({ member, weight });
+  });
+  const samples = Math.min(nested.length, budget - 1, Math.max(MIN_SAMPLES, Math.floor(budget / BUDGET_PER_SAMPLE)));
+  if (samples === 0) return bytes + nested.length * WORD;
+  const share = Math.floor((budget - 1) / samples);
+  sample(nested.length, samples, (index, sampleWeight) => {
+    const { member, weight } = nested[index] as (typeof nested)[number];
+    bytes += sampleWeight * weight * objectBytes(member, share, seen);
+  });
+  return bytes;
+}
+
+/**
+ * Visits up to `limit` evenly spaced indices, each with the number of members that it represents. The first and the
+ * last member often differ from the rest, so they represent only themselves.
+ */
+function sample(length: number, limit: number, visit: (index: number, weight: number) => void): void {
+  const ends = length > limit && limit > 2 ? 1 : 0;
+  const count = Math.min(length, limit) - 2 * ends;
+  const step = (length - 2 * ends) / count;
+  if (ends) visit(0, 1);
+  for (let i = 0; i < count; i++) visit(ends + Math.floor(i * step), step);
+  if (ends) visit(length - 1, 1);
 }

@@ -1,3 +1,4 @@
+import { estimateBytes } from './estimate-bytes.js';
 import { define, type ReaderCache, Shape } from './reader-cache.js';
 import * as format from './value-format.js';
 
@@ -24,6 +25,7 @@ export class ValueReader {
   private windowFrom = 0;
   private natives: readonly unknown[] = [];
   private nextNative = 1;
+  private nativeBytes = 0;
   private readonly shapes: Shape[] = [];
   private texts: string[] | undefined;
   private readonly cache: ReaderCache | undefined;
@@ -41,6 +43,11 @@ export class ValueReader {
   /** Number of bytes that were read. */
   get position(): number {
     return this.at;
+  }
+
+  /** The serialized size of the values read so far, including their natives. */
+  get bytesRead(): number {
+    return this.at + this.nativeBytes;
   }
 
   get isAtEnd(): boolean {
@@ -147,7 +154,7 @@ export class ValueReader {
       case format.BIGINT:
         return BigInt(this.value(top) as string);
       case format.NATIVE: {
-        const native = this.natives[this.nextNative++];
+        const native = this.native();
         return typeof native === 'string' ? native : this.note(native);
       }
       case format.DATE:
@@ -167,10 +174,16 @@ export class ValueReader {
       case format.SET:
         return this.container(tag, new Set(), top, depth);
       case format.ERROR:
-        return this.container(tag, this.natives[this.nextNative++] as Error, top, depth);
+        return this.container(tag, this.native() as Error, top, depth);
       default:
         throw new RangeError(tag === undefined ? ENDS_EARLY : `the message has an unknown tag ${tag}`);
     }
+  }
+
+  private native(): unknown {
+    const native = this.natives[this.nextNative++];
+    this.nativeBytes += estimateBytes(native);
+    return native;
   }
 
   private note<O>(object: O): O {

@@ -1,4 +1,5 @@
 import type { TransferList } from '../contract/transfer-list.js';
+import { estimateBytes } from '../serialization/estimate-bytes.js';
 import { pack, unpack } from '../serialization/pack-values.js';
 import type { ReaderCache } from '../serialization/reader-cache.js';
 import { isPacked, type Packed } from '../serialization/value-format.js';
@@ -37,6 +38,12 @@ export function packDown(frame: DownFrame, writer: ValueWriter, moved?: Transfer
     throw error;
   }
   return writer.take();
+}
+
+/** Returns the size of a message of tasks, or 0 for any other. Call it before the message's buffers are transferred. */
+export function serializedBytes(message: unknown): number {
+  if (!isPacked(message)) return 0;
+  return Array.isArray(message) ? message.reduce<number>((sum, part) => sum + estimateBytes(part), 0) : message.length;
 }
 
 export function unpackDown(message: unknown, cache?: ReaderCache): DownFrame {

@@ -79,17 +79,19 @@ export class AnswerReader {
   private readFrames(reader: ValueReader, hasMore = false): UpFrame[] {
     const frames = this.held ?? new FrameBuilder();
     while (!reader.isAtEnd) {
+      const start = reader.bytesRead;
       const value = reader.read();
+      const bytes = reader.bytesRead - start;
       const flags = reader.byte();
       const kind = flags & KIND;
-      if (kind === NEXT_RESULT) frames.nextResult(++this.lease, value);
+      if (kind === NEXT_RESULT) frames.nextResult(++this.lease, value, bytes);
       else if (kind === TIME) frames.addTime(value as number);
       else if (kind === MEMORY) frames.memory = value as MemoryUse;
       else if (kind === PROGRESS) frames.progress(reader.number(), value);
-      else if (kind === PART) frames.part(reader.number(), reader.number(), value);
+      else if (kind === PART) frames.part(reader.number(), reader.number(), value, bytes);
       else {
         this.lease = reader.number();
-        frames.outcome(flags, this.lease, reader.number(), value);
+        frames.outcome(flags, this.lease, reader.number(), value, bytes);
         if (flags & HAS_CHILDREN) frames.children(reader.read() as unknown[]);
       }
     }
@@ -105,9 +107,10 @@ class FrameBuilder {
   memory: MemoryUse | undefined;
   private readonly frames: UpFrame[] = [];
   private runs: PartsRun[] | undefined;
+  private partBytes = 0;
   private outcomes: Outcomes | undefined;
 
-  outcome(flags: number, lease: LeaseId, ranMs: number, value: unknown): void {
+  outcome(flags: number, lease: LeaseId, ranMs: number, value: unknown, bytes: number): void {
     this.outcomes ??= noOutcomes(lease);
     const frame = this.outcomes;
     const { leases, values } = frame;
@@ -115,6 +118,7 @@ class FrameBuilder {
     if (typeof leases !== 'number') leases.push(lease);
     else if (lease !== leases + at) frame.leases = [...rowOf(leases, at), lease];
     values.push(value);
+    frame.bytes += bytes;
     // If one task is timed, the frame needs a time for each. Earlier tasks get their mean.
     if (flags & TIMED) frame.times ??= new Array<number>(at).fill(frame.ranMs / at);
     frame.times?.push(ranMs);
@@ -124,10 +128,11 @@ class FrameBuilder {
   }
 
   /** Adds the result of the lease after that of the outcome before. */
-  nextResult(lease: LeaseId, value: unknown): void {
+  nextResult(lease: LeaseId, value: unknown, bytes: number): void {
     const frame = this.outcomes;
-    if (typeof frame?.leases === 'number' && !frame.times) frame.values.push(value);
-    else this.outcome(RESULT, lease, 0, value);
+    if (typeof frame?.leases !== 'number' || frame.times) return this.outcome(RESULT, lease, 0, value, bytes);
+    frame.values.push(value);
+    frame.bytes += bytes;
   }
 
   addTime(ranMs: number): void {
@@ -142,9 +147,10 @@ class FrameBuilder {
     frame.children = added(frame.children, [frame.values.length - 1, tasks]);
   }
 
-  part(lease: LeaseId, index: number, value: unknown): void {
+  part(lease: LeaseId, index: number, value: unknown, bytes: number): void {
     // It may overtake the ends of other tasks, which no consumer sees.
     if (this.outcomes && this.outcomes.values.length !== this.outcomes.ended?.length) this.finish();
+    this.partBytes += bytes;
     const last = this.runs?.at(-1);
     if (last?.[0] === lease) last[2].push(value);
     else this.runs = added(this.runs, [lease, index, [value]]);
@@ -156,12 +162,13 @@ class FrameBuilder {
 
   finish(): UpFrame[] {
     const { frames, runs, outcomes } = this;
-    if (runs) frames.push({ type: 'parts', runs });
+    if (runs) frames.push({ type: 'parts', runs, bytes: this.partBytes });
     if (outcomes) {
       outcomes.memory = this.memory;
       frames.push(outcomes);
     }
     this.runs = this.outcomes = undefined;
+    this.partBytes = 0;
     return frames;
   }
 }
@@ -170,6 +177,7 @@ const noOutcomes = (first: LeaseId): Outcomes => ({
   type: 'outcomes',
   leases: first,
   values: [],
+  bytes: 0,
   failed: undefined,
   ended: undefined,
   children: undefined,

@@ -73,6 +73,8 @@ export type PartsRun = [lease: LeaseId, from: number, values: unknown[]];
 export interface PartsFrame {
   readonly type: 'parts';
   readonly runs: PartsRun[];
+  /** The serialized size of the values, including transferred buffers but not shared memory. */
+  readonly bytes: number;
 }
 
 /** What a running task has reported. Its outcome follows later in the same channel. */
@@ -96,6 +98,8 @@ export interface OutcomesFrame {
   readonly leases: LeaseId | LeaseId[];
   /** The results. Positions listed in `failed` hold an `EncodedError`. */
   readonly values: unknown[];
+  /** The serialized size of the values, including transferred buffers but not shared memory. */
+  readonly bytes: number;
   readonly failed: number[] | undefined;
   /** Positions of tasks that gave several results, or none. Their results were sent before. */
   readonly ended?: number[] | undefined;

@@ -42,8 +42,10 @@ export interface Link {
   /**
    * Sends a frame. Throws, and sends nothing, if a value in it cannot be cloned. An `abort`, or a `stop` with one, is
    * also written into the shared lease block, so that a solver that blocks its thread can see it.
+   *
+   * @returns the serialized size of a frame of tasks, including transferred buffers; 0 for other frames
    */
-  send(frame: DownFrame, transfer?: TransferList): void;
+  send(frame: DownFrame, transfer?: TransferList): number;
   /**
    * Asks the worker to exit, then ends it by force. Resolves when it is gone. `exited` follows, not `lost`. Idempotent.
    */

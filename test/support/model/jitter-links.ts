@@ -158,7 +158,7 @@ class JitterLink implements Link {
     return !this.dead;
   }
 
-  send(frame: DownFrame): void {
+  send(frame: DownFrame): number {
     const copy = unpackDown(structuredClone(packDown(frame, new ValueWriter({ checkClones: true }))));
     if (frame.type === 'tasks') this.revocable?.add(frame.first, frame.values.length);
     this.config.sent?.(frame);
@@ -167,6 +167,7 @@ class JitterLink implements Link {
     this.down.carry(() => {
       if (!this.dead && !this.isFatal()) this.runtime.receive(copy);
     });
+    return 0;
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {

@@ -124,6 +124,7 @@ export class TimedWorker {
     this.answeredAt = this.around.now();
     this.around.outcomes({
       type: 'outcomes',
+      bytes: 0,
       leases: lease,
       values: [fails ? encodeError(new Error(`${job.name} fails`)) : job.name],
       failed: fails ? [0] : undefined,

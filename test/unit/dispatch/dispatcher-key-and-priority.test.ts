@@ -65,6 +65,7 @@ function setUp() {
   const answer = (lease: number, children?: [number, unknown[]][]): void =>
     dispatcher.answered(1, {
       type: 'outcomes',
+      bytes: 0,
       leases: lease,
       values: ['result'],
       failed: undefined,

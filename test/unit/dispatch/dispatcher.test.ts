@@ -94,6 +94,7 @@ class Desk {
   answer(first: number, values: unknown[], more: Partial<OutcomesFrame> = {}): void {
     const frame: OutcomesFrame = {
       type: 'outcomes',
+      bytes: 0,
       leases: first,
       values,
       failed: undefined,

@@ -192,3 +192,16 @@ describe('the end of an inline worker', () => {
     expect([heard, log]).toEqual([['exited'], []]);
   });
 });
+
+test.each<[string, number, unknown]>([
+  ['a short string', 10, 'x'.repeat(10_000)],
+  ['a long string and a buffer', 300, { text: 'x'.repeat(100_000), image: new Uint8Array(200_000) }],
+  ['shared memory', 0, new Uint8Array(new SharedArrayBuffer(100_000))],
+])('the serialized size of %s is %d kB in both directions', async (_what, kilobytes, value) => {
+  const { link, frames } = watch(echo);
+  await settled();
+  const sent = link.send(tasks(0, value));
+  await settled();
+  expect(sent).toBeCloseTo(1000 * kilobytes, -3);
+  expect(frames[1]).toMatchObject({ bytes: expect.closeTo(1000 * kilobytes, -3) });
+});

@@ -24,3 +24,19 @@ it.each<[string, number, unknown]>([
 ])('%s counts as %d MB', (_what, megabytes, value) => {
   expect(estimateBytes(value) / MB).toBeCloseTo(megabytes, 2);
 });
+
+const words = (length: number) =>
+  Array.from({ length }, (_, n) => ({ text: 'word', box: { x: n }, font: { size: 9 } }));
+const large = new Uint8Array(100 * MB);
+
+it.each<[string, unknown]>([
+  ['after a list of records', { words: words(25), large }],
+  ['deep between long lists', { before: words(20_000), page: { image: { planes: [large] } }, after: words(20_000) }],
+  ['in the middle of a list', [...words(5001), large, ...words(3000)]],
+  ['in one record of a list', [...words(101), { large }, ...words(50)]],
+  ['in the last record of a long list', [...words(50_000), { large }]],
+  ['after many fields', { ...words(5000), large, last: 1 }],
+  ['at the end of a map', new Map([...words(1000), large].entries())],
+])('finds a large buffer %s', (_where, value) => {
+  expect(estimateBytes(value) / large.length).toBeCloseTo(1, 1);
+});

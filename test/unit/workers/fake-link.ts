@@ -26,9 +26,10 @@ export class FakeLink implements Link {
     this.events = events;
   }
 
-  send(frame: DownFrame): void {
+  send(frame: DownFrame): number {
     if (this.isStubborn) throw new Error('could not be cloned');
     this.sent.push(frame);
+    return 0;
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {
@@ -68,6 +69,7 @@ export class FakeLink implements Link {
   answers(count: number, { memory }: { memory?: MemoryUse } = {}): void {
     this.events.frame({
       type: 'outcomes',
+      bytes: 0,
       leases: 0,
       values: new Array(count).fill('done'),
       failed: undefined,

@@ -9,7 +9,7 @@ import { detach, snapshot } from '../../../base/serialization/pack-values.js';
 import { isPacked, type Packed } from '../../../base/serialization/value-format.js';
 import { ValueWriter } from '../../../base/serialization/value-writer.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
-import { packDown, unpackDown } from '../../../base/wire/frame-codec.js';
+import { packDown, serializedBytes, unpackDown } from '../../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../../base/wire/handshake.js';
 import { AnswerReader } from '../../../base/wire/outbox-reader.js';
 import {
@@ -146,16 +146,18 @@ class InlineLink implements Link {
     this.down.deliverLater(() => this.inContext(() => this.runtime.start()));
   }
 
-  send(frame: DownFrame, transfer?: TransferList): void {
-    if (this.phase === 'gone') return;
-    const copy = unpackDown(detach(packDown(frame, this.writer, transfer), transfer));
+  send(frame: DownFrame, transfer?: TransferList): number {
+    if (this.phase === 'gone') return 0;
+    const message = detach(packDown(frame, this.writer, transfer), transfer);
+    const copy = unpackDown(message);
     if (frame.type === 'tasks' && !transfer) this.revocable?.add(frame.first, frame.values.length);
     if (frame.type === 'abort') markAborted(this.block, frame.leases);
     if (frame.type === 'stop' && frame.abort) markAborted(this.block);
     const { crash, times, ms } = this.down.next();
-    if (crash) return this.down.deliverLater(() => this.crash(), ms);
-    for (const each of copies(copy, times))
+    if (crash) this.down.deliverLater(() => this.crash(), ms);
+    for (const each of copies(copy, crash ? 0 : times))
       this.down.deliverLater(() => this.dead || this.inContext(() => this.runtime.receive(each)), ms);
+    return serializedBytes(message);
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {

@@ -69,10 +69,11 @@ class LazyLink implements Link {
     );
   }
 
-  send(frame: DownFrame, transfer?: TransferList): void {
-    if (this.link) this.link.send(frame, transfer);
+  send(frame: DownFrame, transfer?: TransferList): number {
+    if (this.link) return this.link.send(frame, transfer);
     // No task comes before the worker is ready, and the message of a broadcast is a copy already.
-    else this.pendingFrames.push(frame);
+    this.pendingFrames.push(frame);
+    return 0;
   }
 
   revokeUnstarted(count: number): LeaseId[] | undefined {

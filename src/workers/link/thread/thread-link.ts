@@ -7,7 +7,7 @@ import { ReaderCache } from '../../../base/serialization/reader-cache.js';
 import { isPacked } from '../../../base/serialization/value-format.js';
 import { ValueWriter } from '../../../base/serialization/value-writer.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
-import { packDown } from '../../../base/wire/frame-codec.js';
+import { packDown, serializedBytes } from '../../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../../base/wire/handshake.js';
 import { AnswerReader } from '../../../base/wire/outbox-reader.js';
 import {
@@ -110,14 +110,17 @@ class ThreadLink implements Link {
     );
   }
 
-  send(frame: DownFrame, transfer?: TransferList): void {
-    if (this.handle.isGone) return;
+  send(frame: DownFrame, transfer?: TransferList): number {
+    if (this.handle.isGone) return 0;
     if (frame.type === 'abort') this.mark((block) => markAborted(block, frame.leases));
     else if (frame.type === 'stop' && frame.abort) this.mark(markAborted);
     else if (frame.type === 'credit') this.mark((block) => markCredit(block, frame.lease, frame.until));
     const isRevocable = frame.type === 'tasks' && !transfer;
-    this.handle.post(packDown(frame, this.writer, transfer), transfer);
+    const message = packDown(frame, this.writer, transfer);
+    const bytes = serializedBytes(message);
+    this.handle.post(message, transfer);
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
+    return bytes;
   }
 
   revokeUnstarted(count: number): Revoked | undefined {
