@@ -1,4 +1,5 @@
 import type { Link, StopRequest, Supplier } from '../base/contract/pipeline.js';
+import { queueMicrotask } from '../base/interop/real-timers.js';
 import { isInner } from '../base/interop/rxjs-internals.js';
 import { connectionOf, headsOf, inletOf, outerOf, pipelineFrom } from './subscriber-chain.js';
 

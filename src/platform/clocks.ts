@@ -1,13 +1,15 @@
 import { asyncScheduler, type SchedulerLike, Subscription } from 'rxjs';
 import { afterPendingEvents, now } from '#platform';
+import { clearTimeout, setTimeout } from '../base/interop/real-timers.js';
 import { unrefAction } from '../base/interop/rxjs-internals.js';
 import { FairClock } from './fair-clock.js';
+import { timerScheduler } from './timer-scheduler.js';
 
-/** A clock with fractions of milliseconds, and the timers of RxJS, so that tests can use virtual time. */
-export const wallClock: SchedulerLike = {
-  now,
-  schedule: asyncScheduler.schedule.bind(asyncScheduler) as SchedulerLike['schedule'],
-};
+/** The clock of real workers. It has fractions of milliseconds, and ignores fake timers and virtual time. */
+export const wallClock: SchedulerLike = timerScheduler(now, (work, ms) => {
+  const timer = setTimeout(work, ms);
+  return { unsubscribe: () => clearTimeout(timer) };
+});
 
 /** Starts a timer of `asyncScheduler`, which may be cancelled in the frame in which it is due. */
 export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true): Subscription {
@@ -19,12 +21,8 @@ export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true
   return own;
 }
 
-/** The clock of inline pools and of the status: `asyncScheduler`, which tests can make virtual. A timer cannot reschedule itself. */
-export const rxjsClock: SchedulerLike = {
-  now: () => asyncScheduler.now(),
-  schedule: (work: (this: never, state: never) => void, ms = 0, state?: unknown) =>
-    rxjsTimer(() => work.call(undefined as never, state as never), ms),
-};
+/** The clock of inline pools and of the status: `asyncScheduler`, which tests can make virtual. */
+export const rxjsClock: SchedulerLike = timerScheduler(() => asyncScheduler.now(), rxjsTimer);
 
 /** The clock for every timeout that is held against a worker or another party. */
 export const fairClock: FairClock = new FairClock(wallClock, afterPendingEvents);

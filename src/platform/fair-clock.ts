@@ -1,4 +1,5 @@
-import { type SchedulerLike, Subscription } from 'rxjs';
+import { type SchedulerAction, type SchedulerLike, Subscription } from 'rxjs';
+import { TimerAction } from './timer-scheduler.js';
 
 /** Longest slice of a delay. After each slice, the clock checks whether this thread was blocked. */
 const LONGEST_SLICE_MS = 1_000;
@@ -42,16 +43,12 @@ export class FairClock implements SchedulerLike {
     return ms;
   }
 
-  schedule<T>(work: (this: never, state: T) => void, delay = 0, state?: T): Subscription {
-    const { clock } = this;
-    return this.start(
-      (slice, ms) => {
-        const timer = clock.schedule(slice, ms);
-        return () => timer.unsubscribe();
-      },
-      () => work.call(undefined as never, state as T),
-      delay,
-    );
+  schedule<T>(work: (this: SchedulerAction<T>, state: T) => void, delay?: number, state?: T): Subscription {
+    const startSlice = (slice: () => void, ms: number): (() => void) => {
+      const timer = this.clock.schedule(slice, ms);
+      return () => timer.unsubscribe();
+    };
+    return new TimerAction((run, ms) => this.start(startSlice, run, ms), work).schedule(state, delay);
   }
 
   /** Like `schedule`, but with another kind of timer. `timer` returns a function that cancels it. */

@@ -3,6 +3,7 @@ import type { TransferList } from '../contract/transfer-list.js';
 import type { ObservableReceiver } from './foreign-observable.js';
 import type { Foreign, ForeignCall } from './foreign-solver.js';
 import { withTransfer } from './moved-value.js';
+import { queueMicrotask } from './real-timers.js';
 import { errorOf, type ThreadsJsMessage } from './threads-js-messages.js';
 
 /** Time for which an Observable may go on after it was cancelled, in ms. threads.js cannot stop one that never yields. */

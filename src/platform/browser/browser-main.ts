@@ -1,4 +1,5 @@
 import type { LeaseId } from '../../base/contract/task.js';
+import { clearTimeout, setTimeout, unfaked } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
 import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
@@ -72,6 +73,8 @@ export const isDevelopment = (): boolean => {
 
 /** Does nothing: browsers have no async context. */
 export const captureContext = (): (<R>(work: () => R) => R) => (work) => work();
+
+const performance = unfaked('performance', globalThis.performance);
 
 /** Milliseconds since a fixed moment, with fractions. */
 export const now = (): number => performance.now();

@@ -1,6 +1,11 @@
 import { performance } from 'node:perf_hooks';
+import { unfaked } from '../../base/interop/real-timers.js';
 
 const { bun, deno } = process.versions;
+const hrtime = unfaked('hrtime', process.hrtime);
+
+/** Milliseconds since a fixed moment, with fractions. Fake timers shadow the method of the prototype. */
+export const now: () => number = (bun || deno ? performance : Object.getPrototypeOf(performance)).now.bind(performance);
 
 /**
  * Origin of `performance.now()`, in ms of a clock that all threads and processes share. They use it to convert each other's times.
@@ -9,4 +14,4 @@ const { bun, deno } = process.versions;
  * afterwards would be off by hours. Bun and Deno have no better one: their `hrtime` begins anew in each thread.
  */
 export const clockOrigin: () => number =
-  bun || deno ? () => performance.timeOrigin : () => Number(process.hrtime.bigint()) / 1e6 - performance.now();
+  bun || deno ? () => performance.timeOrigin : () => Number(hrtime.bigint()) / 1e6 - now();

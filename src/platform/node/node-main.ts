@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { stat } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { performance } from 'node:perf_hooks';
+import { clearTimeout, setImmediate, setTimeout } from '../../base/interop/real-timers.js';
 import type { OpenChannels } from '../platform-types.js';
 import { afterMessages } from './after-messages.js';
 import { cpuQuota } from './cpu-quota.js';
@@ -20,9 +20,6 @@ export function captureContext(): <R>(work: () => R) => R {
   return (work) => context.runInAsyncScope(work);
 }
 
-/** Milliseconds since a fixed moment, with fractions. */
-export const now = (): number => performance.now();
-
 /** Runs `work` after `ms`, without keeping the process alive. Returns a function that cancels it. */
 export const background = (work: () => void, ms: number): (() => void) => {
   const timer = setTimeout(work, ms).unref();
@@ -37,7 +34,7 @@ export const afterPendingEvents = (then: () => void): void => {
 /** Calls back when the libuv thread pool has done its earlier work. Node loads worker files in this pool. */
 export const afterThreadPoolWork = (then: () => void): void => stat('.', () => then());
 
-export { clockOrigin } from './clock-origin.js';
+export { clockOrigin, now } from './clock-origin.js';
 export { closestName } from './closest-name.js';
 export { compileRecord } from './compile-record.js';
 export { fileVersion } from './compiled-file.js';

@@ -1,5 +1,6 @@
 import { getEnvironmentData, setEnvironmentData, type TransferListItem, Worker } from 'node:worker_threads';
 import { describeValue } from '../../base/errors/describe-value.js';
+import { clearTimeout, setTimeout } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
 import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';

@@ -1,4 +1,5 @@
 import type { Worker } from 'node:worker_threads';
+import { clearInterval, setInterval } from '../../../base/interop/real-timers.js';
 import type { ThreadOptions } from '../../platform-types.js';
 import { warnOnce } from '../process-warnings.js';
 import type { InspectorConnection, SendCommand } from './worker-inspector.js';

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
 import type { ResourceLimits } from '../../../base/contract/pool-options.js';
 import { asGiven } from '../../../base/interop/pollution.js';
+import { clearTimeout, setTimeout } from '../../../base/interop/real-timers.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type {
   Killed,

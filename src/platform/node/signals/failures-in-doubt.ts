@@ -1,6 +1,6 @@
-import { clearImmediate, setImmediate } from 'node:timers';
 import type { Observer } from '../../../base/contract/pool-observer.js';
 import { PoolClosedError } from '../../../base/errors/error-classes.js';
+import { clearImmediate, clearTimeout, setImmediate, setTimeout } from '../../../base/interop/real-timers.js';
 
 /** A signal to a process group reaches all members at once, but a thread may see a death before this one sees the signal. */
 const GROUP_MS = 10;

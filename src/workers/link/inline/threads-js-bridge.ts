@@ -2,6 +2,7 @@ import { afterPendingEvents, now } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { foreignSolver } from '../../../base/interop/foreign-solver.js';
+import { queueMicrotask } from '../../../base/interop/real-timers.js';
 import { threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
 import type { ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
