@@ -1,16 +1,10 @@
-import type { Observable } from 'rxjs';
-import type { LogLine } from '../base/contract/log-line.js';
-import type { Observer } from '../base/contract/pool-observer.js';
 import type { Rerun } from '../base/contract/pool-options.js';
-import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
-import type { Quorum } from '../base/contract/quorum.js';
 import type { OpenSource } from '../base/contract/source.js';
 import type { KeyAndPriority, Task } from '../base/contract/task.js';
 import type { QueueKind } from '../base/contract/task-queue.js';
 import type { PoolClosedError } from '../base/errors/error-classes.js';
 import type { Outlet } from '../pipeline/outlet.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
-import type { Call } from '../results/promise-sink.js';
 import type { InContext, PullingConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 import type { KeptRun } from './streams/stream-journal.js';
 
@@ -86,58 +80,4 @@ export interface FeedHandle {
   cancel(reason: unknown): void;
   /** Like `cancel`, for a consumer that has left: nothing more is delivered to it. */
   abandon(reason: unknown): void;
-}
-
-/** A pool as the rest of the library sees it. */
-export interface PoolCore {
-  readonly phase: Phase;
-  readonly quorum$: Observable<Quorum>;
-  /** Emits when `status` may have changed; hot. */
-  readonly changed$: Observable<void>;
-  /** The lines that workers print, if they are captured; hot. Completes when every worker is gone. */
-  readonly logs$: Observable<LogLine>;
-  status(): PoolStatus;
-  /** Measures how long tasks wait and run, until the returned function is called. */
-  measure(): () => void;
-  /** Reports events to an observer until the returned function is called. */
-  observe(observer: Observer): () => void;
-  feed(request: FeedRequest): FeedHandle;
-  /** Runs one task and settles `call` with its outcome. */
-  call(task: unknown, call: Call): void;
-  /** Number of tasks that wait for a worker. */
-  readonly queued: number;
-  /** Set from the start of a graceful shutdown, unless the pool has failed or was terminated. */
-  readonly closing: EarlyEnd | undefined;
-  /** Number of results that wait for their consumer. */
-  readonly unconsumed: number;
-  /** Number of workers that have not stopped. */
-  readonly size: number;
-  /** Resolves when no stream is open, no call is unsettled and no worker holds a task. */
-  idle(): Promise<void>;
-  /** See `Pool.ready`. */
-  ready(): Promise<void>;
-  /** See `Pool.resize` and `Pool.setRate`. */
-  setLimit(option: 'size' | 'rate', given: unknown): void;
-  /** Resolves when `call` would accept a task. */
-  room(): Promise<void>;
-  /** Sends a message to every worker, including those that start later. */
-  broadcast(message: unknown): void;
-  /** Dispatches no more tasks until `resume`. Has no effect after `close` or `terminate`. */
-  pause(): void;
-  resume(): void;
-  /** Returns why a new task would be refused, or undefined if it would be accepted. */
-  refusal(): { readonly error: unknown } | undefined;
-  /**
-   * Accepts no new tasks, resumes, finishes the tasks it has, and calls `done` when all workers and schedulers have
-   * stopped. `done` receives a `TeardownError` if one of them did not stop properly. `early` says why the pool is
-   * closed before its streams have ended.
-   */
-  close(done: (ending: Ending) => void, early?: EarlyEnd): void;
-  /** Accepts no new tasks and cancels those that wait: only tasks that have started are finished. */
-  giveUp(early: EarlyEnd): void;
-  /**
-   * Cancels everything and calls `done` when all workers and schedulers are gone. If `failed` is set, the pool ends as
-   * `failed`. With `atOnce`, workers get no time to tear down.
-   */
-  terminate(reason: unknown, failed: boolean, done: (ending: Ending) => void, atOnce?: boolean): void;
 }

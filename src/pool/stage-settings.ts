@@ -1,12 +1,10 @@
 import type { SchedulerLike } from 'rxjs';
 import { warn } from '#platform';
-import { asGiven } from '../base/interop/pollution.js';
 import type { DispatcherConfig } from '../dispatch/dispatcher.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import type { Crew } from '../workers/crew.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
-import { keyRulesOf } from './options/key-option-rules.js';
 import type { CoreConfig } from './pool-engine.js';
 
 /** What the options say to the engine. */
@@ -16,18 +14,17 @@ export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike
   const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
   return {
     concurrency,
-    keyRules: keyRulesOf(options),
+    options,
+    clock,
     serializer,
     spread: options.spread,
     outageTimeout: options.outageTimeout,
     capacity,
     queueBytes,
     maxUnsettled: queueCapacity + capacity,
-    maxQueue: asGiven(options).maxQueue ?? Number.POSITIVE_INFINITY,
     remote: options.isolation === 'process' ? 'another process' : undefined,
     sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, eventLoop },
     now: () => clock.now(),
-    later: (work) => void clock.schedule(work),
     after: (ms, work) => clock.schedule(work, ms),
   };
 }

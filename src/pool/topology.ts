@@ -4,12 +4,10 @@ import { Dispatcher } from '../dispatch/dispatcher.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';
 import { PoolMembership } from '../quorum/pool-members.js';
-import { promiseSink } from '../results/promise-sink.js';
 import type { OpenLink } from '../workers/link/link.js';
 import { createCrew } from './open-workers.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { PoolEngine } from './pool-engine.js';
-import type { PoolCore } from './pool-types.js';
 import { dispatcherSettings, engineSettings } from './stage-settings.js';
 
 /**
@@ -26,7 +24,7 @@ export function createPool(
   open: OpenLink,
   clock: SchedulerLike = wallClock,
   isOneOff = false,
-): PoolCore {
+): PoolEngine {
   const observers = new ObserverHub(() => clock.now());
   if (channels) observers.add(channels(options.name, captureContext()));
   const settings = engineSettings(options, clock);
@@ -42,10 +40,8 @@ export function createPool(
       setHeldWorkers: (count, isStarving) => crew.setHeldWorkers(count, isStarving),
       changed: () => engine.changed(),
     });
-    // Results of `run()` calls: their promises.
-    const calls = () => promiseSink({ later: settings.later, told: () => engine.changed() });
     open.logs?.connect(engine.logs$, observers);
     open.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
-    return { membership, crew, dispatcher, calls, observers, lingering: open.lingering, warn };
+    return { membership, crew, dispatcher, observers, lingering: open.lingering, warn };
   });
 }

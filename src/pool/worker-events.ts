@@ -9,9 +9,9 @@ import type { UpFrame } from '../base/wire/worker-frames.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import type { PoolMembership } from '../quorum/pool-members.js';
-import type { Shutdown } from '../quorum/shutdown.js';
 import type { Crew, CrewEvents, Outage } from '../workers/crew.js';
 import type { Loss } from '../workers/link/link.js';
+import type { Shutdown } from './shutdown.js';
 
 /** The stages that are told of worker events. */
 export interface WorkerStages {

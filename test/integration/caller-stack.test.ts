@@ -1,7 +1,7 @@
 import { openPool, type Pool, RearguardError, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { mayRecordStack } from '../../src/pool/calls/caller-stack.js';
+import { mayRecordStack } from '../../src/pool/caller-stack.js';
 import { fixture } from '../support/mission.js';
 
 const worker = inlineWorker((task: string, { signal }) => {

@@ -687,3 +687,16 @@ export interface TaskOptions<T = unknown> {
    */
   readonly onProgress?: { receive(value: unknown): void }['receive'] | undefined;
 }
+
+/** Options of `Pool.close` and `WorkerPool.drain`. */
+export interface CloseOptions {
+  /**
+   * What happens to tasks that were accepted but have not started:
+   * - `finish`: they are solved as well.
+   * - `cancel`: they are cancelled. Their calls reject with `PoolClosedError`, and their streams report them to
+   *   `onInterrupted`.
+   *
+   * Default `finish`.
+   */
+  readonly waiting?: 'cancel' | 'finish' | undefined;
+}

@@ -2,13 +2,12 @@ import { combineLatest, distinctUntilChanged, first, map } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { asGiven } from '../../base/interop/pollution.js';
-import type { Downstream } from '../../pipeline/downstream.js';
 import { fairClock } from '../../platform/clocks.js';
 import type { Drainable, DrainOn } from '../../platform/node/signals/drain-on-signal.js';
 import { checkAll, milliseconds, need, or, type Rules } from '../../platform/option-rules.js';
 import type { Signals } from '../../platform/platform-types.js';
-import { type EarlyEnd, withCause } from '../../quorum/early-end.js';
-import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
+import { withCause } from '../../quorum/early-end.js';
+import type { WaitingTasks } from '../shutdown.js';
 import type { Pool } from './pool.js';
 import type { WorkerPool } from './worker-pool-observable.js';
 
@@ -32,8 +31,6 @@ export interface DrainOnSignalsOptions {
    */
   readonly waiting?: 'cancel' | 'finish' | undefined;
 }
-
-type Waiting = 'cancel' | 'finish';
 
 /**
  * Drains a pool when the process receives a signal to end, so that running tasks can finish.
@@ -106,9 +103,9 @@ export function drainOnSignals<T, R, S = unknown>(
   return drainOn(isHardLimit ? { ...drainable, unsaved: undefined } : drainable, checked, processSignals, fairClock);
 }
 
-const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: Waiting }> => ({
+const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: WaitingTasks }> => ({
   waiting: or(
-    need<Waiting>('"cancel" or "finish"', (given: unknown) => given === 'cancel' || given === 'finish'),
+    need<WaitingTasks>('"cancel" or "finish"', (given: unknown) => given === 'cancel' || given === 'finish'),
     'cancel',
   ),
   within: or(milliseconds, 10_000),
@@ -125,9 +122,8 @@ const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: 
 });
 
 /** Adapts a pool to what the signal handler needs. Errors that end its streams and calls do not count as unhandled. */
-function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): Drainable {
-  const { isRunning$, downstream, unconsumed, observe, close, giveUp, terminate } =
-    'shared' in pool ? missionControls(pool.shared) : poolControls(pool);
+function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: WaitingTasks): Drainable {
+  const { isRunning$, downstream, shutdown, engine } = controlsOf(pool);
   // Without a handler, a signal would end the process while the last results are being saved.
   const isOn$ = combineLatest([isRunning$, downstream.isBusy$]).pipe(
     map((states) => states.includes(true)),
@@ -139,53 +135,27 @@ function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: Waiting): 
   };
   return {
     isOn$,
-    observe,
-    unsaved: () => unconsumed() + downstream.queued,
+    observe: (observer) => pool.observe(observer),
+    unsaved: () => (engine()?.unconsumed ?? 0) + downstream.queued,
     drain(signal) {
       const { why, cause } = withCause({ why: `${signal} ended the pool` });
       expectUnhandledUntilStopped(cause);
-      if (waiting === 'cancel') giveUp({ why, cause });
-      else close({ why, cause });
+      shutdown.close({ why, cause }, waiting);
     },
     terminate(reason, atOnce) {
       expectUnhandledUntilStopped(reason);
-      terminate(reason, atOnce);
+      shutdown.terminate(reason, atOnce);
       downstream.cancel(reason);
     },
   };
 }
 
-interface Controls extends Required<Pick<Drainable, 'observe'>> {
-  readonly isRunning$: Drainable['isOn$'];
-  readonly downstream: Downstream;
-  unconsumed(): number;
-  close(early: EarlyEnd): void;
-  giveUp(early: EarlyEnd): void;
-  terminate(reason: unknown, atOnce: boolean): void;
+function controlsOf<T, R>(pool: Pool<T, R> | WorkerPool<R>) {
+  if ('shared' in pool) {
+    const { isRunning$, downstream, pool$ } = pool.shared;
+    return { isRunning$, downstream, shutdown: pool.shared, engine: () => pool$.value };
+  }
+  const { core, status$, streams } = pool;
+  const isRunning$ = status$.pipe(map(({ phase }) => phase !== 'stopped' && phase !== 'failed'));
+  return { isRunning$, downstream: streams.downstream, shutdown: core.shutdown, engine: () => core };
 }
-
-const noop = (): void => undefined;
-
-const missionControls = (shared: SharedMissionRun): Controls => ({
-  isRunning$: shared.isOn$,
-  downstream: shared.downstream,
-  unconsumed: () => shared.state.unconsumed,
-  observe: (observer) => shared.state.observe(observer),
-  close: (early) => shared.drain(early),
-  giveUp: (early) => shared.giveUp(early),
-  terminate: (reason, atOnce) => shared.terminate(reason, noop, atOnce),
-});
-
-// `close` and `terminate` ignore the outcome here: the user's own call to `close()` gets it as well.
-const poolControls = <T, R>({ core, status$, streams }: Pool<T, R>): Controls => ({
-  isRunning$: status$.pipe(map(({ phase }) => phase !== 'stopped' && phase !== 'failed')),
-  downstream: streams.downstream,
-  unconsumed: () => core.unconsumed,
-  observe: (observer) => core.observe(observer),
-  close: (early) => core.close(noop, early),
-  giveUp(early) {
-    core.giveUp(early);
-    core.close(noop);
-  },
-  terminate: (reason, atOnce) => core.terminate(reason, false, noop, atOnce),
-});

@@ -3,11 +3,15 @@ import type { DefaultTask, Named, Openable, OpenSolvers } from '../../base/contr
 import type { OpenPoolOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { clockOf, openLinks } from '../open-workers.js';
-import { checkOpenPoolOptions, checkTaskOptions, checkWorker } from '../options/check-options.js';
+import {
+  type CheckedPoolOptions,
+  type CheckedWorker,
+  checkOpenPoolOptions,
+  checkWorker,
+} from '../options/check-options.js';
 import { streams } from '../streams/result-streams.js';
 import { createPool } from '../topology.js';
 import { Pool } from './pool.js';
-import { reuse } from './shared-pool-hook.js';
 
 /**
  * Opens a pool that lives as long as the application. Use `Pool.run` for single tasks and `Pool.solve` for streams
@@ -60,7 +64,18 @@ function openAny<T, R, S>(worker: unknown, given: unknown): Pool<T, R, S> {
     new Pool(
       createPool(options, openLinks(checked, options), clockOf(checked)),
       streams({ ...options, worker: checked }),
-      checkTaskOptions,
     );
   return reuse.pool?.({ worker: checked, options }, open) ?? open();
 }
+
+/** What a pool is opened with. */
+export interface Recipe {
+  readonly worker: CheckedWorker<never, unknown>;
+  readonly options: CheckedPoolOptions;
+}
+
+/**
+ * Set while `sharedPool` runs its function: returns the pool that `openPool` then returns. It is a variable, so that
+ * pages without shared pools do not load their code.
+ */
+export const reuse: { pool?: (<T, R, S>(recipe: Recipe, open: () => Pool<T, R, S>) => Pool<T, R, S>) | undefined } = {};

@@ -1,7 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { lastValueFrom, type Observable, toArray } from 'rxjs';
-import { captureContext } from '#platform';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type {
   Choice,
@@ -14,28 +13,22 @@ import type {
 } from '../../base/contract/named-solvers.js';
 import type { Outcome } from '../../base/contract/outcome.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
-import type { PoolOptions, Rate, Retry, StreamOptions, TaskOptions } from '../../base/contract/pool-options.js';
+import type { CloseOptions, PoolOptions, Rate, StreamOptions, TaskOptions } from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import { bareObject } from '../../base/interop/pollution.js';
-import { retryAfter } from '../../dispatch/retry-policy.js';
+import { refusal } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/early-end.js';
-import { takesTasks } from '../../quorum/pool-phase.js';
-import { callMarks } from '../calls/call-marks.js';
-import { checkForCaller, mayRecordStack, nameCaller, type PromisedCall, rejectCall } from '../calls/caller-stack.js';
-import type { Ending, PoolCore } from '../pool-types.js';
-import { statusStream } from '../status/status-stream.js';
+import { mayRecordStack, nameCaller } from '../caller-stack.js';
+import { type CheckedTaskOptions, cancelsWaiting, checkLimit, checkTaskOptions } from '../options/check-options.js';
+import type { PoolEngine } from '../pool-engine.js';
+import { statusStream } from '../status.js';
 import type { PausableObservable } from '../streams/pausable-observable.js';
 import type { Streams } from '../streams/result-streams.js';
 import { inOwnContext } from '../subscriber-context.js';
-import { callsByName } from './calls-by-name.js';
-import { type CloseOptions, cancelsWaiting } from './close-options.js';
 
-/** The options of a call once they are checked, which spells `retry` out. */
-type CallOptions = Omit<TaskOptions, 'retry'> & { readonly retry?: Retry<unknown> | undefined };
-
-const NO_OPTIONS: CallOptions = /* @__PURE__ */ bareObject();
+const NO_OPTIONS: CheckedTaskOptions = /* @__PURE__ */ bareObject();
 
 /**
  * A pool that lives as long as the application. Made by `openPool`.
@@ -76,18 +69,16 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    */
   readonly logs$: Observable<LogLine>;
   /** @internal */
-  readonly core: PoolCore;
+  readonly core: PoolEngine;
   private byName: object | undefined;
   /** @internal */
   readonly streams: Streams;
-  private readonly check: (options: TaskOptions | undefined) => CallOptions;
 
   /** @internal */
-  constructor(core: PoolCore, streams: Streams, check: (options: TaskOptions | undefined) => CallOptions) {
+  constructor(core: PoolEngine, streams: Streams) {
     this.core = core;
     this.streams = streams;
-    this.check = check;
-    this.status$ = statusStream(core);
+    this.status$ = inOwnContext(statusStream(core));
     this.quorum$ = inOwnContext(core.quorum$);
     this.logs$ = inOwnContext(core.logs$);
   }
@@ -98,7 +89,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @internal
    */
   get isOpen(): boolean {
-    return takesTasks(this.core.phase);
+    return this.core.phase === 'running';
   }
 
   /** @internal */
@@ -175,7 +166,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * {@includeCode ../../../docs/snippets/guides/room.ts}
    */
   get room(): Promise<void> {
-    return this.core.room();
+    return this.core.calls.waitForCapacity();
   }
 
   /**
@@ -210,27 +201,12 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     options?: TaskOptions<TaskFor<T, S, N>> & Choice<S, N> & Named<TaskOptions>,
   ): Promise<ResultFor<R, S, N>> {
     const origin = mayRecordStack() ? new Error() : undefined;
-    return new Promise<ResultFor<R, S, N>>((resolve, reject) => {
-      const checked = options === undefined ? NO_OPTIONS : checkForCaller(this.check, options as TaskOptions);
-      const { solver, signal, transfer, timeout, retry, maxAttempts, delay, onProgress } = checked;
-      const inContext = (retry ?? onProgress) && captureContext();
-      const call: PromisedCall = {
-        delay,
-        progress: onProgress && ((value) => inContext?.(() => onProgress(value))),
-        solver,
-        signal,
-        transfer,
-        timeout,
-        maxAttempts,
-        marks: options && callMarks(checked),
-        retryAfter: (task, thrown) => inContext?.(() => retryAfter(retry, task, thrown)),
-        resolve: resolve as (value: unknown) => void,
-        reject: rejectCall,
-        rejectPromise: reject,
-        origin,
-      };
-      this.core.call(task, call);
-    });
+    try {
+      const checked = options === undefined ? NO_OPTIONS : checkCallOptions(options);
+      return this.core.calls.run(task, checked, origin) as Promise<ResultFor<R, S, N>>;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /**
@@ -407,8 +383,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * {@includeCode ../../../docs/snippets/guides/broadcast.ts}
    */
   broadcast(message: unknown): void {
-    const refused = this.core.refusal();
-    if (refused) throw refused.error;
+    const rejection = this.core.shutdown.rejection();
+    if (rejection) throw rejection.error;
     this.core.broadcast(message);
   }
 
@@ -423,7 +399,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * {@includeCode ../../../docs/snippets/guides/resize.ts}
    */
   resize(size: NonNullable<PoolOptions['size']>): void {
-    this.core.setLimit('size', size);
+    this.core.setLimit(checkLimit('size', size));
   }
 
   /**
@@ -435,7 +411,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @throws OptionError: `rate` is invalid.
    */
   setRate(rate: Rate | undefined): void {
-    this.core.setLimit('rate', rate);
+    this.core.setLimit(checkLimit('rate', rate));
   }
 
   /**
@@ -449,12 +425,12 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * {@includeCode ../../../docs/snippets/guides/pause.ts}
    */
   pause(): void {
-    this.core.pause();
+    this.core.setPaused(true);
   }
 
   /** Ends a `pause`. Does nothing if the pool is not paused. */
   resume(): void {
-    this.core.resume();
+    this.core.setPaused(false);
   }
 
   /**
@@ -470,11 +446,12 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @returns a promise that resolves when every thread has ended. It rejects with `TeardownError` if a worker failed to
    * tear down, and with `OptionError` for a wrong option. Every call returns the same outcome.
    */
-  close(options?: CloseOptions): Promise<void> {
-    return promised((done) => {
-      if (cancelsWaiting(options)) this.core.giveUp(withCause(CLOSED));
-      this.core.close(done, CLOSED);
-    });
+  async close(options?: CloseOptions): Promise<void> {
+    const { shutdown } = this.core;
+    if (cancelsWaiting(options)) shutdown.close(withCause(CLOSED), 'cancel');
+    else shutdown.close(CLOSED);
+    const teardown = await lastValueFrom(shutdown.stopped$);
+    if (teardown) throw teardown.error;
   }
 
   /**
@@ -485,8 +462,9 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @param reason - default: an `AbortError`.
    * @returns a promise that resolves when every thread has ended.
    */
-  terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
-    return promised((done) => this.core.terminate(reason, false, () => done(undefined)));
+  async terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
+    this.core.shutdown.terminate(reason);
+    await lastValueFrom(this.core.shutdown.stopped$);
   }
 
   /** Calls `close`, for `await using`. */
@@ -495,6 +473,27 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   }
 }
 
-function promised(work: (done: (ending: Ending) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) => work((ending) => (ending ? reject(ending.error) : resolve())));
+/** A rule throws from so deep that the ten frames of its stack would end before the caller. */
+function checkCallOptions(options: object): CheckedTaskOptions {
+  try {
+    return checkTaskOptions(options);
+  } catch (error) {
+    throw nameCaller(error, new Error(), undefined);
+  }
+}
+
+/** `await` and `JSON.stringify` would call these. */
+const CALLED_BY_LANGUAGE = ['then', 'toJSON'];
+
+/** Creates `pool.call`. It has a method for any name, because the names are not known before a worker has started. */
+function callsByName(run: (task: unknown, options: object) => Promise<unknown>): object {
+  const method = (solver: string) => async (task: unknown, options?: object) => {
+    const checked = options === undefined ? undefined : checkCallOptions(options);
+    if (checked?.solver !== undefined) throw refusal('solver', checked.solver, `left out in call.${solver}()`);
+    return run(task, { ...checked, solver });
+  };
+  return new Proxy(
+    {},
+    { get: (_, name) => (typeof name === 'string' && !CALLED_BY_LANGUAGE.includes(name) ? method(name) : undefined) },
+  );
 }

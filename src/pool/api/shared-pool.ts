@@ -2,8 +2,8 @@ import { dequal } from 'dequal';
 import { fileVersion, warn } from '#platform';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { OptionError } from '../../base/errors/error-classes.js';
+import { type Recipe, reuse } from './open-pool.js';
 import type { Pool } from './pool.js';
-import { type Recipe, reuse } from './shared-pool-hook.js';
 
 interface SharedPool {
   readonly pool: Pick<Pool<unknown, unknown>, 'isOpen' | 'close' | 'terminate'>;

@@ -1,14 +1,16 @@
-import type { Observable } from 'rxjs';
+import { EMPTY, lastValueFrom, type Observable, of, switchMap } from 'rxjs';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type { Observer } from '../../base/contract/pool-observer.js';
-import type { PoolOptions, Rate } from '../../base/contract/pool-options.js';
+import type { CloseOptions, PoolOptions, Rate } from '../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../base/contract/pool-status.js';
 import type { Quorum } from '../../base/contract/quorum.js';
 import { DRAIN_CALLED, withCause } from '../../quorum/early-end.js';
-import type { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
-import type { PoolCore } from '../pool-types.js';
+import { cancelsWaiting, checkLimit } from '../options/check-options.js';
+import type { SharedRun } from '../shared-run.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
-import { type CloseOptions, cancelsWaiting } from './close-options.js';
+import { inOwnContext } from '../subscriber-context.js';
+
+const EMPTY_QUORUM: Quorum = { members: [], allIdle: true, allStopped: true };
 
 /**
  * The Observable of results that `workerPool` returns, with the status and the controls of its run.
@@ -45,22 +47,20 @@ export class WorkerPool<R> extends PausableObservable<R> {
    */
   readonly logs$: Observable<LogLine>;
   /** @internal */
-  readonly shared: SharedMissionRun;
-  private readonly setLimit: PoolCore['setLimit'];
+  readonly shared: SharedRun;
 
   /** @internal */
-  constructor(shared: SharedMissionRun, setLimit: PoolCore['setLimit']) {
-    super((subscriber) => shared.join(subscriber));
+  constructor(shared: SharedRun) {
+    super((subscriber) => shared.subscribe(subscriber));
     this.shared = shared;
-    this.setLimit = setLimit;
-    this.status$ = shared.state.status$;
-    this.quorum$ = shared.state.quorum$;
-    this.logs$ = shared.state.logs$;
+    this.status$ = inOwnContext(shared.status$);
+    this.quorum$ = inOwnContext(shared.pool$.pipe(switchMap((pool) => pool?.quorum$ ?? of(EMPTY_QUORUM))));
+    this.logs$ = inOwnContext(shared.pool$.pipe(switchMap((pool) => pool?.logs$ ?? EMPTY)));
   }
 
   /** @internal */
   observe(observer: Observer): () => void {
-    return this.shared.state.observe(observer);
+    return this.shared.observe(observer);
   }
 
   /**
@@ -69,7 +69,7 @@ export class WorkerPool<R> extends PausableObservable<R> {
    * @throws OptionError: `size` is invalid.
    */
   resize(size: NonNullable<PoolOptions['size']>): void {
-    this.setLimit('size', size);
+    this.shared.setLimit(checkLimit('size', size));
   }
 
   /**
@@ -78,7 +78,7 @@ export class WorkerPool<R> extends PausableObservable<R> {
    * @throws OptionError: `rate` is invalid.
    */
   setRate(rate: Rate | undefined): void {
-    this.setLimit('rate', rate);
+    this.shared.setLimit(checkLimit('rate', rate));
   }
 
   /**
@@ -90,12 +90,12 @@ export class WorkerPool<R> extends PausableObservable<R> {
    * run is active.
    */
   pause(): void {
-    this.shared.pause();
+    this.shared.setPaused(true);
   }
 
   /** Ends a `pause`. Does nothing if the pool is not paused. */
   resume(): void {
-    this.shared.resume();
+    this.shared.setPaused(false);
   }
 
   /**
@@ -115,8 +115,8 @@ export class WorkerPool<R> extends PausableObservable<R> {
    * ```
    */
   drain(options?: CloseOptions): void {
-    if (cancelsWaiting(options)) this.shared.giveUp(withCause(DRAIN_CALLED));
-    else this.shared.drain();
+    if (cancelsWaiting(options)) this.shared.close(withCause(DRAIN_CALLED), 'cancel');
+    else this.shared.close(DRAIN_CALLED, 'finish');
   }
 
   /**
@@ -128,7 +128,7 @@ export class WorkerPool<R> extends PausableObservable<R> {
    * @returns a promise that resolves when all workers have stopped, or at once if no run is active. Subscribing again
    * starts a new run.
    */
-  terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
-    return new Promise((resolve) => this.shared.terminate(reason, resolve));
+  async terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
+    await lastValueFrom(this.shared.terminate(reason), { defaultValue: undefined });
   }
 }

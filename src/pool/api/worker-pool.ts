@@ -12,14 +12,11 @@ import type {
 } from '../../base/contract/named-solvers.js';
 import type { PoolOptions, SolveOptions, WorkerPoolOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
-import { abortedBy } from '../../base/interop/abort-listeners.js';
 import type { Rule } from '../../platform/option-rules.js';
-import { SharedMissionRun } from '../mission/share-run-among-subscribers.js';
-import { clockOf, openLinks } from '../open-workers.js';
-import { type CheckedWorkerPoolOptions, checkLimit, checkWorkerPoolOptions } from '../options/check-options.js';
-import type { FeedRequest, PoolCore } from '../pool-types.js';
-import { type Destination, streamOf } from '../streams/feed-request.js';
-import { createPool } from '../topology.js';
+import { openLinks } from '../open-workers.js';
+import { checkWorkerPoolOptions } from '../options/check-options.js';
+import { SharedRun } from '../shared-run.js';
+import { streamOf } from '../streams/feed-request.js';
 import { WorkerPool } from './worker-pool-observable.js';
 
 /**
@@ -118,28 +115,5 @@ export function workerPoolFactory<P>(given: unknown, moreRules?: Record<string, 
   const request = streamOf(options.scheduler, options);
   // This rejects `setupData` that no worker could receive.
   openLinks(options.worker, options);
-  return () => poolOf(options, request);
-}
-
-function poolOf<P>(
-  initial: CheckedWorkerPoolOptions<unknown, unknown>,
-  request: (to: Destination) => FeedRequest,
-): WorkerPool<P> {
-  let options = initial;
-  const refusal = () => abortedBy(options.signal);
-  let latest: PoolCore | undefined;
-  const shared = new SharedMissionRun((consumer, inContext, started, ended) => {
-    const core = createPool(options, openLinks(options.worker, options), clockOf(options.worker), true);
-    latest = core;
-    started(core);
-    const handle = core.feed({
-      ...request({ wanted: 'values', consumer, inContext, isMission: true, ended }),
-      completesEarly: true,
-    });
-    return { core, handle };
-  }, refusal);
-  return new WorkerPool<P>(shared, (option, given) => {
-    options = { ...options, ...checkLimit(option, given) };
-    latest?.setLimit(option, given);
-  });
+  return () => new WorkerPool(new SharedRun(options, request));
 }

@@ -1,14 +1,17 @@
 import { optionHint } from '#option-hints';
+import { closestName } from '#platform';
 import type {
+  CloseOptions,
   OpenPoolOptions,
   SolveOptions,
   TaskOptions,
   WorkerPoolOptions,
 } from '../../base/contract/pool-options.js';
 import type { Scheduler } from '../../base/contract/scheduler.js';
+import { describeValue } from '../../base/errors/describe-value.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { bareObject } from '../../base/interop/pollution.js';
-import { checkAll, type Rule, type Rules, reading } from '../../platform/option-rules.js';
+import { checkAll, oneOf, or, type Rule, type Rules, refusal } from '../../platform/option-rules.js';
 import { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 import { rateRule } from './key-option-rules.js';
 import { type CheckedPoolOptions, callRules, poolRules, sizeRule } from './pool-option-rules.js';
@@ -16,7 +19,6 @@ import {
   type CheckedSolveOptions,
   type CheckedTaskOptions,
   checkCombination,
-  commonTaskRules,
   solveRules,
   taskRules,
 } from './solve-option-rules.js';
@@ -70,15 +72,15 @@ export function checkOutcomesOptions<T, R>(options?: SolveOptions<T, R>): Checke
   return checked;
 }
 
+/** An option that can change while a pool runs. */
+export type Limit = Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 'rate'>;
+
 /**
  * Checks a new value for an option of a pool that runs.
  *
  * @throws OptionError: it is invalid
  */
-export function checkLimit(
-  option: 'size' | 'rate',
-  given: unknown,
-): Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 'rate'> {
+export function checkLimit(option: 'size' | 'rate', given: unknown): Limit {
   if (option === 'size') return { size: sizeRule(given, option) };
   return { rate: rateRule(given, option) };
 }
@@ -89,15 +91,7 @@ const OF_RESULTS = [
   ['onOutcome', 'it emits what that would get'],
 ] as const;
 
-const TASK_RULES = /* @__PURE__ */ commonTaskRules();
-const ALL_TASK_RULES = /* @__PURE__ */ taskRules();
-
-/** Each rule costs time in every call, so calls with only the common options are spared the others. */
-function rulesOfCall(options: object | undefined): typeof TASK_RULES {
-  if (options?.constructor !== Object) return ALL_TASK_RULES;
-  for (const name in options) if (!Object.hasOwn(TASK_RULES, name)) return ALL_TASK_RULES;
-  return TASK_RULES;
-}
+const TASK_RULES = /* @__PURE__ */ taskRules();
 
 /**
  * Checks the options of one task.
@@ -106,10 +100,35 @@ function rulesOfCall(options: object | undefined): typeof TASK_RULES {
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOptions<T> {
-  const rules = reading('options', options, () => rulesOfCall(options));
-  // Options without a rule are missing in the result.
-  return Object.assign(bareObject<object>(), checkAll(options, rules as Rules<CheckedTaskOptions<T>>, optionHint));
+  return (checkPresentOptions(options) ?? checkAll(options, TASK_RULES, optionHint)) as CheckedTaskOptions<T>;
 }
+
+/**
+ * The fast path for a valid object literal. No option of a task has a default, so only those that are present need a
+ * check. For anything else it returns undefined, and the full check finds the error.
+ */
+function checkPresentOptions(options: object | undefined): object | undefined {
+  try {
+    if (Object.getPrototypeOf(options) !== Object.prototype) return undefined;
+    const checked = bareObject<Record<string, unknown>>();
+    for (const name of Object.getOwnPropertyNames(options) as (keyof TaskOptions)[]) {
+      if (!Object.hasOwn(TASK_RULES, name)) return undefined;
+      checked[name] = TASK_RULES[name]((options as TaskOptions)[name], name);
+    }
+    return checked;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Checks the options of `close` and `drain`, and returns whether waiting tasks are cancelled.
+ *
+ * @throws OptionError: an option is unknown or invalid
+ */
+export const cancelsWaiting = (options: CloseOptions | undefined): boolean =>
+  // As an event handler, `close` receives an event or the name of a signal.
+  options?.constructor === Object && checkAll(options, { waiting: or(oneOf('cancel', 'finish')) }).waiting === 'cancel';
 
 /**
  * Checks the options of `workerPool`, including that scheduler and worker are present. The kind of the scheduler is
@@ -145,3 +164,18 @@ export const schedulerRule =
       'scheduler is missing: give an iterable, an Observable, or a function that makes one',
     );
   };
+
+/**
+ * Returns why a worker cannot solve tasks with this option `solver`, or undefined if it can.
+ *
+ * @param names - the names of its solvers; empty if it has only one, without a name. `''` stands for such a one among others
+ */
+export function solverNameError(solver: string | undefined, names: readonly string[]): OptionError | undefined {
+  if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;
+  if (names.length === 0) return refusal('solver', solver, 'left out, because the worker does not call exposeSolvers');
+  const all = names.filter(Boolean).join(', ');
+  if (solver === undefined) return new OptionError('solver', solver, `solver is missing: give one of ${all}`);
+  const near = closestName(solver, names);
+  const hint = near === undefined ? '' : `; did you mean "${near}"?`;
+  return new OptionError('solver', solver, `solver must be one of ${all}: got ${describeValue(solver)}${hint}`);
+}

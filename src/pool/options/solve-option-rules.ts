@@ -149,15 +149,15 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   payload: or(callable()),
 });
 
-/** Options of one task, with their defaults. */
-export type CheckedTaskOptions<T = unknown> = Checked<Omit<TaskOptions<T>, 'retry'>, 'transfer'> & {
+/** The checked options of one task. */
+export type CheckedTaskOptions<T = unknown> = Checked<Omit<TaskOptions<T>, 'retry'>, never> & {
   readonly retry: Retry<T> | undefined;
 };
 
-type CommonTaskOption = 'solver' | 'signal' | 'timeout' | 'retry' | 'transfer';
+const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
 
-/** The rules for the options that most calls get by with. */
-export const commonTaskRules = (): Rules<Pick<CheckedTaskOptions, CommonTaskOption>> => ({
+/** The rules for the options of one task. */
+export const taskRules = (): Rules<CheckedTaskOptions> => ({
   solver: or(text),
   signal: or(abortSignal),
   timeout: or(milliseconds),
@@ -167,15 +167,7 @@ export const commonTaskRules = (): Rules<Pick<CheckedTaskOptions, CommonTaskOpti
       'an array of what can be transferred',
       (given: unknown) => Array.isArray(given) && given.every((each) => Object(each) === each),
     ),
-    [],
   ),
-});
-
-const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
-
-/** The rules for all options of one task. */
-export const taskRules = (): Rules<CheckedTaskOptions> => ({
-  ...commonTaskRules(),
   key: value,
   priority: or(need('a finite number', Number.isFinite)),
   delay: or(nonNegativeMs),

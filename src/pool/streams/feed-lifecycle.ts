@@ -14,7 +14,7 @@ import { type EarlyEnd, incompleteError, interruptionWarning } from '../../quoru
 import type { PoolMembership } from '../../quorum/pool-members.js';
 import type { MemberHandle } from '../../quorum/quorum-members.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
-import { NO_SOURCE } from '../calls/run-calls.js';
+import { NO_SOURCE } from '../calls.js';
 import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
 import { ReuseWatch } from '../reused-task-warning.js';
 import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';

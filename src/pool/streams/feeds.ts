@@ -1,6 +1,6 @@
 import type { StreamId } from '../../base/contract/task.js';
 import type { EarlyEnd } from '../../quorum/early-end.js';
-import { RUN_FEED } from '../calls/run-calls.js';
+import { RUN_FEED } from '../calls.js';
 import type { FeedHandle, FeedRequest } from '../pool-types.js';
 import { FeedLifecycle, type FeedPool } from './feed-lifecycle.js';
 

@@ -11,7 +11,8 @@ import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { interruptionWarning } from '../../quorum/early-end.js';
 import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } from '../options/check-options.js';
 import { mapOptions } from '../options/key-option-rules.js';
-import type { FeedRequest, PoolCore } from '../pool-types.js';
+import type { PoolEngine } from '../pool-engine.js';
+import type { FeedRequest } from '../pool-types.js';
 import { type Destination, journalOf, sourceFor, streamFrom, streamOf, writtenStream } from './feed-request.js';
 import { PausableObservable } from './pausable-observable.js';
 import { type BeginIteration, ResultIterator } from './result-iterator.js';
@@ -21,28 +22,28 @@ import { createTransformStream } from './transform-stream.js';
 export interface Streams {
   readonly downstream: Downstream;
   values<T, R, P>(
-    core: PoolCore,
+    core: PoolEngine,
     scheduler: Scheduler<T>,
     options: SolveOptions<T, R, P, unknown> | undefined,
   ): PausableObservable<NoInfer<P>>;
   outcomes<T, R>(
-    core: PoolCore,
+    core: PoolEngine,
     scheduler: Scheduler<T>,
     options: SolveOptions<T, R, R, unknown> | undefined,
   ): PausableObservable<Outcome<T, R>>;
   /** The values behind `pool.map`. */
   inOrder<T, R, P>(
-    core: PoolCore,
+    core: PoolEngine,
     scheduler: Scheduler<T>,
     options: SolveOptions<T, R, P, unknown> | undefined,
   ): PausableObservable<P>;
   iteration<T, R, P>(
-    core: PoolCore,
+    core: PoolEngine,
     scheduler: Scheduler<T>,
     options: SolveOptions<T, R, P, unknown> | undefined,
   ): AsyncIterableIterator<P>;
   transform<T, R, P>(
-    core: PoolCore,
+    core: PoolEngine,
     options: SolveOptions<T, R, P, unknown> | undefined,
   ): TransformStream<T, NoInfer<P>>;
 }
@@ -56,7 +57,7 @@ export function streams(pool: object): Streams {
   const downstream = new Downstream();
   const enclosing = new EnclosingPipelines();
   const observable = <T, R, V>(
-    core: PoolCore,
+    core: PoolEngine,
     wanted: Wanted,
     scheduler: Scheduler<T>,
     options: CheckedSolveOptions<T, R>,
@@ -64,7 +65,7 @@ export function streams(pool: object): Streams {
     const request = of(scheduler, options);
     const results$ = stream<V>(core, wanted, (to) => ({ ...request(to), completesEarly: true }), downstream);
     return new PausableObservable((subscriber) => {
-      const { closing } = core;
+      const { closing } = core.shutdown;
       if (closing) {
         const stop = {
           early: { ...closing, isWanted: true },
@@ -90,7 +91,7 @@ export function streams(pool: object): Streams {
       const results = new ResultIterator<never>(begin(core, streamFrom(open, checkedOptions, pool, scheduler)));
       return (journalOf(checkedOptions, open)?.withPipes(results) as typeof results | undefined) ?? results;
     },
-    transform<T, R, P>(core: PoolCore, options: SolveOptions<T, R, P, unknown> | undefined) {
+    transform<T, R, P>(core: PoolEngine, options: SolveOptions<T, R, P, unknown> | undefined) {
       const checkedOptions = checked(options);
       return createTransformStream(
         writtenStream<T>,
@@ -137,9 +138,9 @@ class PausableConsumer {
   }
 }
 
-function stream<V>(core: PoolCore, wanted: Wanted, request: Request, downstream: Downstream): PausableObservable<V> {
+function stream<V>(core: PoolEngine, wanted: Wanted, request: Request, downstream: Downstream): PausableObservable<V> {
   return new PausableObservable((subscriber) => {
-    const refused = core.refusal();
+    const refused = core.shutdown.rejection();
     if (refused) return subscriber.error(refused.error);
     const inContext = captureContext();
     let isOver = false;
@@ -164,9 +165,9 @@ function stream<V>(core: PoolCore, wanted: Wanted, request: Request, downstream:
   });
 }
 
-function begin(core: PoolCore, request: Request): BeginIteration {
+function begin(core: PoolEngine, request: Request): BeginIteration {
   return (consumer, inContext, ended) => {
-    const refused = core.refusal();
+    const refused = core.shutdown.rejection();
     if (!refused) return core.feed(request({ wanted: 'pulled values', consumer, inContext, isMission: false, ended }));
     ended(refused);
     return undefined;

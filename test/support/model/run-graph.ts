@@ -3,7 +3,8 @@ import { NO_KEY } from '../../../src/base/task-marks.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 import { checkOpenPoolOptions } from '../../../src/pool/options/check-options.js';
 import { keyRulesOf } from '../../../src/pool/options/key-option-rules.js';
-import type { Ending, PoolCore } from '../../../src/pool/pool-types.js';
+import type { PoolEngine } from '../../../src/pool/pool-engine.js';
+import type { Ending } from '../../../src/pool/pool-types.js';
 import { createPool } from '../../../src/pool/topology.js';
 import { orderedSink } from '../../../src/results/ordered-sink.js';
 import type { ResultSink, SinkEvents } from '../../../src/results/result-sink.js';
@@ -95,7 +96,8 @@ export async function runGraph(plan: GraphPlan, random: Random): Promise<GraphRe
   const source = tinySource(plan.nodes, plan.pace, random);
   const maxUnsettled = queueCapacity + size.max * concurrency;
   const outcomes = await openStream(core, plan, { random, must, source, maxUnsettled, resultCapacity });
-  const farewell = await new Promise<Ending>((resolve) => core.close(resolve));
+  core.shutdown.close();
+  const farewell = await new Promise<Ending>((resolve) => core.shutdown.stopped$.subscribe(resolve));
   clock.stop();
   watching.unsubscribe();
   const { retried } = core.status();
@@ -122,7 +124,7 @@ interface Around {
 
 type Outcomes = Pick<GraphRecord, 'done' | 'failed' | 'tasks' | 'endings'>;
 
-function openStream(core: PoolCore, plan: GraphPlan, around: Around): Promise<Outcomes> {
+function openStream(core: PoolEngine, plan: GraphPlan, around: Around): Promise<Outcomes> {
   const { keyed, ranked, ordered, resultCapacity, timeout, delay } = plan;
   const done: Task[] = [];
   const failed: Task[] = [];

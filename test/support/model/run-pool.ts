@@ -2,8 +2,9 @@ import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
 import type { MemberState } from '../../../src/base/contract/quorum.js';
 import type { TaskContext } from '../../../src/base/contract/solver.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
-import { checkOpenPoolOptions } from '../../../src/pool/options/check-options.js';
-import type { Ending, FeedHandle, PoolCore } from '../../../src/pool/pool-types.js';
+import { checkOpenPoolOptions, checkTaskOptions } from '../../../src/pool/options/check-options.js';
+import type { PoolEngine } from '../../../src/pool/pool-engine.js';
+import type { Ending, FeedHandle } from '../../../src/pool/pool-types.js';
 import { createPool } from '../../../src/pool/topology.js';
 import type { ResultSink, SinkEvents } from '../../../src/results/result-sink.js';
 import { type Jitter, jitterLinks, type Random } from './jitter-links.js';
@@ -162,8 +163,9 @@ export async function runPool(plan: PoolPlan, random: Random): Promise<PoolRecor
     await soon(random(6));
   }
   const farewell = new Promise<Ending>((resolve) => {
-    if (plan.end === 'close') core.close(resolve);
-    else core.terminate(new Error('terminated'), false, resolve);
+    if (plan.end === 'close') core.shutdown.close();
+    else core.shutdown.terminate(new Error('terminated'));
+    core.shutdown.stopped$.subscribe(resolve);
   });
   const ends = {
     streams: await Promise.all(streams.map(async ({ over, record }) => over.then(() => record))),
@@ -202,7 +204,7 @@ function checkStatus(status: PoolStatus, most: number, must: Must): void {
   must(pulled - settled <= most, 'bounds');
 }
 
-function openStream(core: PoolCore, plan: StreamPlan, around: Around): { over: Promise<void>; record: StreamRecord } {
+function openStream(core: PoolEngine, plan: StreamPlan, around: Around): { over: Promise<void>; record: StreamRecord } {
   const source = tinySource(plan.jobs, plan.pace, around.random);
   const record: StreamRecord = { source, done: [], failed: [], lost: [], gaveUp: [], cancelled: [], endings: [] };
   let outcomes = 0;
@@ -311,17 +313,11 @@ function recordingSink(
   };
 }
 
-function call(core: PoolCore, job: Job): Promise<string> {
-  return new Promise((resolve) => {
-    core.call(job, {
-      signal: undefined,
-      transfer: [],
-      timeout: undefined,
-      retryAfter: () => undefined,
-      resolve: (value) => resolve(`done ${value}`),
-      reject: (error) => resolve(`failed ${(error as Error).message}`),
-    });
-  });
+function call(core: PoolEngine, job: Job): Promise<string> {
+  return core.calls.run(job, checkTaskOptions(), undefined).then(
+    (value) => `done ${value}`,
+    (error) => `failed ${error.message}`,
+  );
 }
 
 async function soon(turns: number): Promise<void> {

@@ -102,7 +102,7 @@ describe('with a signal that is aborted already', () => {
     const create = vi.fn();
     const pool$ = workerPool({ scheduler: [1], worker: create, size: 1, signal });
     const on: boolean[] = [];
-    const watch = pool$.shared.isOn$.subscribe((isOn) => on.push(isOn));
+    const watch = pool$.shared.isRunning$.subscribe((isOn) => on.push(isOn));
     expect(await why(lastValueFrom(pool$))).toBe(reason);
     watch.unsubscribe();
     expect(create).not.toHaveBeenCalled();

@@ -507,8 +507,8 @@ describe('the options of a stream of outcomes', () => {
 describe('the options of one task', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
 
-  test('have defaults and come back as given', () => {
-    expect(task(undefined)).toEqual({ transfer: [] });
+  test('come back as given', () => {
+    expect(task(undefined)).toEqual({});
     const retry = { attempts: 2, delay: 5, when: () => true };
     const given = { solver: 'hash', signal: AbortSignal.abort(), timeout: 0.5, retry, transfer: [new ArrayBuffer(1)] };
     expect({ ...task(given) }).toStrictEqual(given);

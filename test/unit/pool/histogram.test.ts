@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { DurationHistogram } from '../../../src/base/collections/histogram.js';
-import { TaskDurations } from '../../../src/pool/status/task-durations.js';
+import { TaskDurations } from '../../../src/pool/metrics.js';
 import { taskOf } from '../queue/make-task.js';
 
 const task = (id: number) => taskOf({ id });

@@ -1,26 +1,23 @@
 import { NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
 import type { Phase, PoolStatus } from '../../../src/base/contract/pool-status.js';
-import type { PoolCore } from '../../../src/pool/pool-types.js';
-import { statusStream } from '../../../src/pool/status/status-stream.js';
-import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
+import { INITIAL_STATUS, statusStream } from '../../../src/pool/status.js';
 
 /** Creates a pool whose status the test sets, and watches it in virtual time. */
 function watched() {
   const clock = new VirtualTimeScheduler();
   const changed$ = new Subject<void>();
   let status: PoolStatus = { ...INITIAL_STATUS, phase: 'running' };
-  const core: Pick<PoolCore, 'phase' | 'changed$' | 'quorum$' | 'status' | 'measure'> = {
+  const core = {
     get phase(): Phase {
       return status.phase;
     },
     changed$,
-    quorum$: NEVER,
+    measuring$: NEVER,
     status: () => status,
-    measure: () => () => undefined,
   };
   const told: [number, Phase, number][] = [];
-  const subscription = statusStream(core as PoolCore, clock).subscribe(({ phase, cancelled }) =>
+  const subscription = statusStream(core, clock).subscribe(({ phase, cancelled }) =>
     told.push([clock.frame, phase, cancelled]),
   );
   return {

@@ -1,7 +1,6 @@
 import type { PoolStatus } from 'rearguard';
 import { expect, test } from 'vitest';
-import { statusText, withText } from '../../../src/pool/status/status-text.js';
-import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
+import { INITIAL_STATUS, statusText, withText } from '../../../src/pool/status.js';
 
 const worker = (state: 'busy' | 'idle' | 'lost', busyShare: number) => ({
   id: 1,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
-import { type PlainStatus, ThroughputMeter } from '../../../src/pool/status/throughput.js';
+import { type PlainStatus, ThroughputMeter } from '../../../src/pool/metrics.js';
+import { INITIAL_STATUS } from '../../../src/pool/status.js';
 
 const status = (done: number, rest: Partial<PlainStatus> = {}): PlainStatus => ({ ...INITIAL_STATUS, done, ...rest });
 const worker = (busyMs: number, state: 'busy' | 'idle' = 'idle') => ({ id: 1, state, tasks: 1, busyMs });

@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { BehaviorSubject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
-import { INITIAL_STATUS } from '../../../src/pool/status/status-totals.js';
+import { INITIAL_STATUS } from '../../../src/pool/status.js';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/terminal.js';
 
 const RUNNING: PoolStatus = {

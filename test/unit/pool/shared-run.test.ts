@@ -1,9 +1,7 @@
-import { workerPool } from 'rearguard';
+import { type WorkerPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { NEVER, Observable } from 'rxjs';
+import { lastValueFrom, NEVER, Observable, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { SharedMissionRun } from '../../../src/pool/mission/share-run-among-subscribers.js';
-import type { FeedHandle, PoolCore } from '../../../src/pool/pool-types.js';
 import { expectConservation, latest } from '../../support/mission.js';
 import { waitUntil } from '../../support/wait-for.js';
 
@@ -93,35 +91,21 @@ it('drain() from the first next ends an endless mission', async () => {
   expect(results.length).toBe(latest(pool$.status$).pulled);
 });
 
-/** Starts a run whose first value comes during the start. Returns the calls that its pool then gets. */
-function toldWhileBegun(first: (run: SharedMissionRun) => void): string[] {
-  const log: string[] = [];
-  const core = {
-    quorum$: NEVER,
-    changed$: NEVER,
-    close: () => log.push('close'),
-    terminate: (reason: unknown) => log.push(`terminate: ${reason}`),
-  } as Partial<PoolCore> as PoolCore;
-  const handle = { abandon: () => log.push('abandon') } as Partial<FeedHandle> as FeedHandle;
-  const run = new SharedMissionRun(
-    (consumer, _inContext, started) => {
-      started(core);
-      consumer.next(1);
-      expect(log).toEqual([]);
-      return { core, handle };
-    },
-    () => undefined,
-  );
-  new Observable((subscriber) => run.join(subscriber)).subscribe(() => first(run));
-  return log;
-}
+describe('a scheduler that ends its run while it is being subscribed to', () => {
+  function resultsAfter(end: (pool$: WorkerPool<number>) => unknown): Promise<number[]> {
+    const scheduler = new Observable<number>((subscriber) => {
+      subscriber.next(1);
+      end(pool$);
+    });
+    const pool$: WorkerPool<number> = workerPool({ scheduler, worker: double, size: 1 });
+    return lastValueFrom(pool$.pipe(toArray()));
+  }
 
-describe('what is asked of a run while it is being begun is done once it has', () => {
-  it('drain()', () => {
-    expect(toldWhileBegun((run) => run.drain())).toEqual(['close']);
+  it('gets its tasks finished by drain()', async () => {
+    expect(await resultsAfter((pool$) => pool$.drain())).toEqual([2]);
   });
 
-  it('terminate()', () => {
-    expect(toldWhileBegun((run) => run.terminate('why', () => undefined))).toEqual(['terminate: why']);
+  it('gets the reason of terminate()', async () => {
+    await expect(resultsAfter((pool$) => pool$.terminate('why'))).rejects.toBe('why');
   });
 });

@@ -1,5 +1,4 @@
-import { RearguardError } from '../../base/errors/error-classes.js';
-import type { Call } from '../../results/promise-sink.js';
+import { RearguardError } from '../base/errors/error-classes.js';
 
 /** To record a stack takes 3 µs, more than all the rest of a tiny call. So only this many are recorded in a second. */
 const STACKS_PER_SECOND = 1_000;
@@ -35,36 +34,28 @@ export function nameCaller(error: unknown, origin: Error, signal: AbortSignal | 
   return error;
 }
 
-/** Checks the options of a call. A rule throws so far down that its ten frames end before the caller. */
-export function checkForCaller<O, C>(check: (options: O) => C, options: O): C {
-  try {
-    return check(options);
-  } catch (error) {
-    throw nameCaller(error, new Error(), undefined);
-  }
-}
-
-/** A call with what `rejectCall` needs. Fields are cheaper than a closure for each call. */
-export interface PromisedCall extends Call {
-  /** Undefined if the call has recorded no stack. */
+/** The promise of a call, and where the call was made. */
+export interface Caller {
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+  /** Undefined if no stack was recorded. */
   readonly origin: Error | undefined;
-  rejectPromise(error: unknown): void;
+  readonly signal: AbortSignal | undefined;
 }
 
 /**
  * Rejects a call with an error that names its caller. Without a recorded stack it does so one microtask later, when V8
  * can find the functions that await the call: see https://v8.dev/docs/stack-trace-api#async-stack-traces.
  */
-export function rejectCall(this: PromisedCall, error: unknown): void {
-  const { origin, signal, resolve, rejectPromise } = this;
-  if (origin) return rejectPromise(nameCaller(error, origin, signal));
-  if (!needsCaller(error, signal)) return rejectPromise(error);
+export function rejectCaller({ origin, signal, resolve, reject }: Caller, error: unknown): void {
+  if (origin) return reject(nameCaller(error, origin, signal));
+  if (!needsCaller(error, signal)) return reject(error);
   named.add(error);
   Promise.resolve()
     .then(() => {
       (Error as { captureStackTrace?(error: Error): void }).captureStackTrace?.(error);
-      rejectPromise(error);
+      reject(error);
     })
     // V8 follows `resolve` to the promise of the call.
-    .then(resolve, () => rejectPromise(error));
+    .then(resolve, () => reject(error));
 }

@@ -1,0 +1,294 @@
+// `pool.run()`: single tasks with a promise each. This is a hot path, so a call without options allocates only its
+// promise and one record.
+import { type Observable, type SchedulerLike, startWith, takeWhile, tap } from 'rxjs';
+import { captureContext } from '#platform';
+import type { FailedAttempt } from '../base/contract/outcome.js';
+import type { Source } from '../base/contract/source.js';
+import type { Marks, StreamId, Task, WorkerId } from '../base/contract/task.js';
+import { QueueFullError } from '../base/errors/error-classes.js';
+import { abortedBy, onAbort } from '../base/interop/abort-listeners.js';
+import { asGiven } from '../base/interop/pollution.js';
+import { NO_KEY } from '../base/task-marks.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import type { FeedPorts } from '../dispatch/feed-ports.js';
+import type { ObserverHub } from '../dispatch/observer-hub.js';
+import { makeQueue } from '../dispatch/queue/make-queue.js';
+import { retryAfter } from '../dispatch/retry-policy.js';
+import { type Caller, rejectCaller } from './caller-stack.js';
+import type { CheckedPoolOptions, CheckedTaskOptions } from './options/check-options.js';
+import { keyRulesOf } from './options/key-option-rules.js';
+import type { Ending } from './pool-types.js';
+import { ReuseWatch } from './reused-task-warning.js';
+
+/** The stream of calls without a solver name or a key. */
+export const RUN_FEED: StreamId = 0;
+export const NO_SOURCE: Source = { request: () => undefined, close: () => undefined, dropped: 0 };
+const DEFAULT_MAX_ATTEMPTS = 3;
+/** Cancelled calls are rejected in chunks of this size, so that their handlers do not block the event loop. */
+const REJECTIONS_PER_TURN = 2000;
+
+interface Call extends Caller {
+  readonly options: CheckedTaskOptions;
+  /** The caller's async context. It is captured only if an option has a callback. */
+  readonly inContext: (<R>(work: () => R) => R) | undefined;
+}
+
+interface PoolParts {
+  readonly options: CheckedPoolOptions;
+  readonly clock: SchedulerLike;
+  readonly dispatcher: Dispatcher;
+  readonly observers: ObserverHub;
+  readonly changed$: Observable<void>;
+  changed(): void;
+  slots(): number;
+  newStreamId(): StreamId;
+  rejection(): Ending;
+  checkSolver(solver: string | undefined): Ending;
+}
+
+/**
+ * The calls of a pool. Each solver has its own stream, so that a fast solver does not queue behind a slow one. Calls with
+ * a key have another, so that the rest do not pay for a keyed queue.
+ */
+export class Calls {
+  /** Number of calls that have not settled. */
+  pending = 0;
+  private readonly plain = new Map<string | undefined, CallStream>();
+  private readonly keyed = new Map<string | undefined, CallStream>();
+  private readonly capacityWaiters: (() => void)[] = [];
+  /** Number of waiters that were released in this turn and have not made their call yet. */
+  private reserved = 0;
+  private readonly maxQueue: number;
+  private readonly pool: PoolParts;
+
+  constructor(pool: PoolParts) {
+    this.pool = pool;
+    this.maxQueue = asGiven(pool.options).maxQueue ?? Infinity;
+  }
+
+  get streams(): { readonly id: StreamId; readonly solver: string | undefined }[] {
+    return [...this.plain.values(), ...this.keyed.values()];
+  }
+
+  /** `origin` holds the caller's stack, if that was recorded. */
+  run(value: unknown, options: CheckedTaskOptions, origin: Error | undefined): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const { pool } = this;
+      const { solver, signal, key } = options;
+      const inContext = (options.retry ?? options.onProgress) && captureContext();
+      const call: Call = { resolve, reject, origin, signal, options, inContext };
+      const rejection = abortedBy(signal) ?? pool.rejection() ?? pool.checkSolver(solver) ?? this.checkCapacity();
+      if (rejection) return rejectCaller(call, rejection.error);
+
+      const streams = key === undefined ? this.plain : this.keyed;
+      let stream = streams.get(solver);
+      if (!stream) {
+        stream = new CallStream(pool, this, solver, key !== undefined);
+        streams.set(solver, stream);
+      }
+      if (this.reserved > 0) this.reserved--;
+      stream.add(value, call);
+    });
+  }
+
+  endInput(): void {
+    for (const { id } of this.streams) this.pool.dispatcher.apply({ type: 'source-ended', feed: id });
+  }
+
+  cancel(reason: unknown): void {
+    const { dispatcher, clock } = this.pool;
+    for (const { id } of this.streams) dispatcher.apply({ type: 'feed-cancelled', feed: id, reason, at: clock.now() });
+  }
+
+  /** Resolves when `maxQueue` allows another call. Waiters are released in order. */
+  waitForCapacity(): Promise<void> {
+    return new Promise((resolve) => {
+      const waiters = this.capacityWaiters;
+      if (waiters.push(resolve) > 1) return;
+      this.pool.changed$
+        .pipe(
+          startWith(undefined),
+          tap(() => this.releaseWaiters()),
+          takeWhile(() => waiters.length > 0),
+        )
+        .subscribe();
+    });
+  }
+
+  private releaseWaiters(): void {
+    const { pool } = this;
+    // A closed pool releases everyone, and then rejects their calls.
+    const free = pool.rejection() ? Infinity : pool.slots() + this.maxQueue - this.pending - this.reserved;
+    if (free <= 0) return;
+    // A reservation expires after this turn, because the waiter may never make its call.
+    if (this.reserved === 0 && free !== Infinity) {
+      pool.clock.schedule(() => {
+        this.reserved = 0;
+        pool.changed();
+      });
+    }
+    const released = this.capacityWaiters.splice(0, free);
+    this.reserved += released.length;
+    for (const resolve of released) resolve();
+  }
+
+  private checkCapacity(): Ending {
+    const { pending, maxQueue } = this;
+    const slots = this.pool.slots();
+    if (pending < slots + maxQueue) return undefined;
+    const message = `the pool is full: ${pending} calls are unsettled (up to ${slots} run, maxQueue is ${maxQueue}): await pool.room before the call, or raise maxQueue`;
+    return { error: new QueueFullError(maxQueue, message) };
+  }
+}
+
+/** Passes calls to the dispatcher as one stream, and settles their promises with the outcomes. */
+class CallStream implements FeedPorts {
+  readonly id: StreamId;
+  readonly solver: string | undefined;
+  readonly source = NO_SOURCE;
+  readonly timed = false;
+  readonly payload = undefined;
+  readonly marks = undefined;
+  private nextIndex = 0;
+  private readonly calls = new Map<number, Call>();
+  /** Calls that share a signal are cancelled together. Otherwise, cancelling one could start the next. */
+  private readonly bySignal = new Map<AbortSignal, { readonly indices: Set<number>; removeListener(): void }>();
+  private readonly reuse: ReuseWatch | undefined;
+  private readonly pool: PoolParts;
+  private readonly owner: Calls;
+
+  constructor(pool: PoolParts, owner: Calls, solver: string | undefined, isKeyed: boolean) {
+    const { options, dispatcher } = pool;
+    const reuse = options.checkClones ? new ReuseWatch() : undefined;
+    const keyRules = isKeyed ? keyRulesOf(options) : undefined;
+    this.id = solver === undefined && !isKeyed ? RUN_FEED : pool.newStreamId();
+    this.pool = pool;
+    this.owner = owner;
+    this.solver = solver;
+    this.reuse = reuse;
+    dispatcher.open(
+      {
+        id: this.id,
+        solver,
+        queue: makeQueue({ ranked: false, ordered: false, keyRules }, dispatcher.state),
+        onQueued:
+          reuse &&
+          ((task) => {
+            reuse.handed(task.value);
+            reuse.queued(task);
+          }),
+        maxUnsettled: 0,
+        resultCapacity: Infinity,
+        maxAttempts: DEFAULT_MAX_ATTEMPTS,
+        // Listed, so that they are not inherited from `Object.prototype`.
+        resultBytes: undefined,
+        slots: undefined,
+        ordered: false,
+        timeout: undefined,
+        rerun: undefined,
+        hasTimeouts: true,
+      },
+      this,
+    );
+  }
+
+  add(value: unknown, call: Call): void {
+    const { dispatcher, observers, clock } = this.pool;
+    const { signal, key = NO_KEY, priority = 0, timeout, transfer, delay, maxAttempts, onProgress } = call.options;
+    const index = this.nextIndex++;
+    this.calls.set(index, call);
+    this.owner.pending++;
+    if (signal) this.cancelOnAbort(signal, index);
+    observers.called(this.id, index);
+    dispatcher.apply({
+      type: 'pulled',
+      feed: this.id,
+      values: [value],
+      marks:
+        key !== NO_KEY || priority !== 0
+          ? [{ key, priority, timeout: undefined, transfer: undefined } as Marks]
+          : undefined,
+      timeout,
+      transfer,
+      delay,
+      maxAttempts,
+      cancellable: signal !== undefined || onProgress !== undefined,
+      at: clock.now(),
+    });
+  }
+
+  deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): number {
+    for (let at = 0; at < tasks.length; at++) this.take(tasks[at] as Task)?.resolve(values[at]);
+    return values.length;
+  }
+
+  fail(task: Task, last: FailedAttempt): void {
+    this.reject(task, last.error);
+  }
+
+  cancel(tasks: readonly Task[], reason: unknown, from = 0): void {
+    const end = from + REJECTIONS_PER_TURN;
+    for (const task of tasks.slice(from, end)) this.reject(task, reason);
+    if (end < tasks.length) this.pool.clock.schedule(() => this.cancel(tasks, reason, end));
+    else if (from > 0) this.pool.changed();
+  }
+
+  retryAfter(task: Task, thrown: unknown): number | undefined {
+    const call = this.calls.get(task.index);
+    try {
+      return call?.inContext?.(() => retryAfter(call.options.retry, task, thrown));
+    } catch (error) {
+      this.reject(task, error);
+      return undefined;
+    }
+  }
+
+  progress({ index }: Task, value: unknown): void {
+    const call = this.calls.get(index);
+    try {
+      call?.inContext?.(() => call.options.onProgress?.(value));
+    } catch (error) {
+      this.abort([index], error);
+    }
+  }
+
+  // A call has exactly one result, and its stream has no consumer to notify.
+  parts = (): number => 0;
+  ended(): void {}
+  over(): void {}
+  fatal(): void {}
+
+  private cancelOnAbort(signal: AbortSignal, index: number): void {
+    const group = this.bySignal.get(signal);
+    if (group) return void group.indices.add(index);
+    const indices = new Set([index]);
+    this.bySignal.set(signal, {
+      indices,
+      removeListener: onAbort(signal, (reason) => this.abort([...indices], reason)),
+    });
+  }
+
+  private abort(indices: readonly number[], reason: unknown): void {
+    this.reuse?.forget();
+    this.pool.dispatcher.apply({ type: 'tasks-cancelled', feed: this.id, indices, reason, at: this.pool.clock.now() });
+  }
+
+  private reject(task: Task, error: unknown): void {
+    const call = this.take(task);
+    if (call) rejectCaller(call, error);
+  }
+
+  /** Removes and returns the call of a task. A child task has none. */
+  private take({ index }: Task): Call | undefined {
+    const call = this.calls.get(index);
+    if (!call) return undefined;
+    this.calls.delete(index);
+    this.owner.pending--;
+    const group = call.signal && this.bySignal.get(call.signal);
+    if (group?.indices.delete(index) && group.indices.size === 0) {
+      group.removeListener();
+      this.bySignal.delete(call.signal as AbortSignal);
+    }
+    return call;
+  }
+}

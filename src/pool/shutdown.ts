@@ -1,0 +1,208 @@
+import {
+  AsyncSubject,
+  BehaviorSubject,
+  distinctUntilChanged,
+  EMPTY,
+  first,
+  map,
+  type Observable,
+  type SchedulerLike,
+  startWith,
+  switchMap,
+  take,
+  timer,
+} from 'rxjs';
+import { warn } from '#platform';
+import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
+import type { Quorum } from '../base/contract/quorum.js';
+import { PoolClosedError, TeardownError } from '../base/errors/error-classes.js';
+import { encodeError } from '../base/wire/encode-error.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import { LONGEST_MS } from '../platform/option-rules.js';
+import type { EarlyEnd } from '../quorum/early-end.js';
+import { termination } from '../quorum/termination.js';
+import type { Crew } from '../workers/crew.js';
+import type { Calls } from './calls.js';
+import type { Ending } from './pool-types.js';
+import type { Feeds } from './streams/feeds.js';
+
+/** What a graceful shutdown does with tasks that have not started. */
+export type WaitingTasks = 'finish' | 'cancel';
+
+interface ShutdownState {
+  /**
+   * Only moves forward. `finishing` means that the pool's only scheduler has ended; unlike a pool that is `closing`, it
+   * can still be paused.
+   */
+  readonly step: 'open' | 'finishing' | 'closing' | 'stopped';
+  /** Why the pool was closed before its streams had ended. */
+  readonly early: EarlyEnd | undefined;
+  /** Why all tasks were cancelled. */
+  readonly cancellation: Ending;
+  /** Why the pool has failed. */
+  readonly failure: Ending;
+  /** The error of the first worker that did not stop cleanly. */
+  readonly teardownError: Ending;
+}
+
+interface PoolParts {
+  readonly workers: Crew;
+  readonly dispatcher: Dispatcher;
+  readonly streams: Feeds;
+  readonly calls: Calls;
+  readonly quorum$: Observable<Quorum>;
+  readonly changed$: Observable<void>;
+  changed(): void;
+  status(): PoolStatus;
+}
+
+/** Waits that `stopTimeout` limits get this much longer to end, so that they do not count as a stall. */
+const STALL_MARGIN_MS = 500;
+const MAX_LISTED_STREAMS = 5;
+
+/** The ways in which a pool ends: its input runs out, it is closed, it is terminated, or it fails. */
+export class Shutdown {
+  /** Emits the `TeardownError`, if there is one, and completes when all workers and schedulers have stopped. */
+  readonly stopped$: AsyncSubject<Ending> = new AsyncSubject();
+  private readonly state$ = new BehaviorSubject<ShutdownState>({
+    step: 'open',
+    early: undefined,
+    cancellation: undefined,
+    failure: undefined,
+    teardownError: undefined,
+  });
+  readonly phase$: Observable<Phase> = this.state$.pipe(map(phaseOf), distinctUntilChanged());
+  /** The latest value of `state$`, which is read for every call. */
+  state: ShutdownState = this.state$.value;
+  private readonly pool: PoolParts;
+
+  constructor(pool: PoolParts, stopTimeout: number, clock: SchedulerLike) {
+    this.pool = pool;
+    const limit = Math.min(stopTimeout + STALL_MARGIN_MS, LONGEST_MS);
+    const stalled$ = pool.changed$.pipe(
+      startWith(undefined),
+      switchMap(() => timer(limit, clock)),
+    );
+    this.state$
+      .pipe(
+        switchMap(({ step, early, cancellation }) => (step === 'closing' && early && !cancellation ? stalled$ : EMPTY)),
+        take(1),
+      )
+      .subscribe(() => warn(stallWarning(limit, pool.status(), pool.streams.awaited)));
+  }
+
+  get phase(): Phase {
+    return phaseOf(this.state);
+  }
+
+  /** The reason for a graceful shutdown, unless the pool has since failed or been terminated. */
+  get closing(): EarlyEnd | undefined {
+    return this.state.cancellation ? undefined : this.state.early;
+  }
+
+  /** Returns the error for new work, or undefined while the pool accepts it. */
+  rejection(): Ending {
+    const { step, failure } = this.state;
+    if (failure || step === 'open') return failure;
+    return { error: new PoolClosedError('the pool is closed: it takes no more tasks') };
+  }
+
+  /** Lets the pool stop when its tasks are done, because no more will arrive. */
+  finish(): void {
+    if (this.state.step === 'open') this.endInput('finishing');
+  }
+
+  /** Starts a graceful shutdown. `early` is the reason to give to streams that have not ended. */
+  close(early?: EarlyEnd, waiting: WaitingTasks = 'finish'): void {
+    const { streams, dispatcher } = this.pool;
+    if (waiting === 'cancel' || !this.state.early) this.update({ early });
+    this.endInput('closing');
+    if (early && waiting === 'cancel') {
+      streams.drain({ ...early, cancelsWaiting: true });
+      dispatcher.apply({ type: 'given-up', reason: early.cause });
+    }
+    dispatcher.apply({ type: 'resumed' });
+  }
+
+  /** Cancels all tasks and stops the workers. With `force`, they get no time to tear down. */
+  terminate(reason: unknown, force = false): void {
+    const { streams, workers } = this.pool;
+    streams.markAborted(reason);
+    this.cancelAll(reason);
+    this.close();
+    workers.stop(encodeError(reason));
+    if (force) workers.terminate();
+  }
+
+  /** Cancels all tasks with this error, and rejects new ones with it. */
+  fail(error: unknown): void {
+    if (this.state.failure) return;
+    this.update({ failure: { error } });
+    this.cancelAll(error);
+    this.pool.changed();
+  }
+
+  recordTeardownError(message: string, cause: unknown): void {
+    if (!this.state.teardownError) this.update({ teardownError: { error: new TeardownError(message, { cause }) } });
+  }
+
+  private cancelAll(reason: unknown): void {
+    if (!this.state.cancellation) this.update({ cancellation: { error: reason } });
+    this.pool.streams.cancel(reason);
+    this.pool.calls.cancel(reason);
+  }
+
+  private endInput(step: 'finishing' | 'closing'): void {
+    const wasOpen = this.state.step === 'open';
+    this.update({ step });
+    if (!wasOpen) return;
+    const { streams, calls, workers, dispatcher, quorum$, changed$ } = this.pool;
+    streams.drain(this.state.early);
+    calls.endInput();
+    const progress$ = changed$.pipe(
+      startWith(undefined),
+      map(() => ({
+        quiet: dispatcher.isQuiet,
+        drained: streams.size === 0 && calls.pending === 0,
+        abandoned: dispatcher.hasAbandoned,
+      })),
+    );
+    progress$.pipe(first(({ quiet }) => quiet)).subscribe(() => workers.stopReplacing());
+    termination(quorum$, progress$).subscribe((verdict) => (verdict === 'stop' ? workers.stop() : this.complete()));
+  }
+
+  private complete(): void {
+    this.update({ step: 'stopped' });
+    this.pool.changed();
+    this.stopped$.next(this.state.teardownError);
+    this.stopped$.complete();
+  }
+
+  private update(change: Partial<ShutdownState>): void {
+    if (this.state.step === 'stopped') return;
+    this.state = { ...this.state, ...change };
+    this.state$.next(this.state);
+  }
+}
+
+function phaseOf({ step, failure, teardownError }: ShutdownState): Phase {
+  if (failure) return 'failed';
+  if (step === 'stopped') return teardownError ? 'failed' : 'stopped';
+  return step === 'open' ? 'running' : 'draining';
+}
+
+/** Describes what a closing pool waits for. `ofStreams` is what its streams wait for, apart from their tasks. */
+function stallWarning(ms: number, { inFlight, waitingRetry, workers }: PoolStatus, ofStreams: string[]): string {
+  const starting = workers.filter(({ state }) => state === 'starting').length;
+  const awaited = [
+    ...ofStreams.slice(0, MAX_LISTED_STREAMS),
+    ofStreams.length > MAX_LISTED_STREAMS && `${ofStreams.length - MAX_LISTED_STREAMS} more streams`,
+    inFlight > 0 && `tasks in workers (${inFlight})`,
+    waitingRetry > 0 && `the retry delay of tasks (${waitingRetry})`,
+    starting > 0 && `the setup of workers (${starting})`,
+  ].filter(Boolean);
+  return (
+    `the pool is closing, but has made no progress for ${ms} ms. It waits for ${awaited.join(', ') || 'a worker for its tasks'}. ` +
+    'terminate() ends the wait. Do not await close() in code that the pool waits for'
+  );
+}
