@@ -1,4 +1,4 @@
-import type { Observable, OperatorFunction, Subscriber } from 'rxjs';
+import { type Observable, type OperatorFunction, type Subscriber, Subscription } from 'rxjs';
 import { warnOnce } from '#platform';
 import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
 import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/contract/pool-options.js';
@@ -99,9 +99,13 @@ export function solveWith<
       Object.setPrototypeOf({ ...given, scheduler, worker: solver }, asGiven(given)),
       { onStart: or(callable()) },
     );
+    const latestSubscribers = new WeakMap<object, Subscriber<P>>();
     return new PausableObservable<P>((subscriber) => {
-      warnOfPoolPerValue(solver, subscriber);
       const pool$ = createPool();
+      // `retry` and `repeat` subscribe to the same Observable again, which is not a pool per value.
+      const sink = sinkOf(subscriber);
+      if (!latestSubscribers.get(sink)?.closed) warnOfPoolPerValue(solver, subscriber, pool$);
+      latestSubscribers.set(sink, subscriber);
       asGiven(given as StartOptions).onStart?.call(given, pool$);
       return pool$.subscribe(subscriber);
     });
@@ -112,7 +116,7 @@ const SUSPICIOUS_POOL_COUNT = 4;
 /** For each worker, the number of pools that were started by pipelines which are still subscribed to. */
 const startedPools = new Map<unknown, number>();
 
-function warnOfPoolPerValue(worker: unknown, subscriber: Subscriber<never>): void {
+function warnOfPoolPerValue(worker: unknown, subscriber: Subscriber<never>, { shared }: WorkerPool<unknown>): void {
   // Inside `mergeMap`, a URL or a factory is often created anew for each value.
   const key = worker instanceof URL || typeof worker === 'function' ? String(worker) : worker;
   const count = (startedPools.get(key) ?? 0) + 1;
@@ -125,9 +129,14 @@ function warnOfPoolPerValue(worker: unknown, subscriber: Subscriber<never>): voi
     );
   }
   startedPools.set(key, count);
-  sinkOf(subscriber).add(() => {
+  const counted = new Subscription(() => {
     const left = (startedPools.get(key) as number) - 1;
     if (left > 0) startedPools.set(key, left);
     else startedPools.delete(key);
+  });
+  sinkOf(subscriber).add(() => counted.unsubscribe());
+  // Around `defer`, `retry` gets a new Observable for each attempt, so a failed pool does not count either.
+  subscriber.add(() => {
+    if (shared.pool$.value?.phase === 'failed') counted.unsubscribe();
   });
 }

@@ -99,6 +99,21 @@ it.each([1, Infinity])(
   },
 );
 
+const fail = (): never => {
+  throw new Error('failed');
+};
+const solved = (by = worker) => rx.of(1).pipe(solveWith(by, { size: 1 }));
+
+it.each<[string, () => rx.Observable<number>]>([
+  ['retry after a failed task', () => solved(inlineWorker<number, number>(fail)).pipe(rx.retry(5))],
+  ['retry after a downstream error', () => solved().pipe(rx.map(fail), rx.retry({ count: 5, delay: 10 }))],
+  ['retry around defer', () => rx.defer(() => rx.throwError(fail).pipe(solveWith(worker))).pipe(rx.retry(5))],
+  ['repeat', () => solved().pipe(rx.repeat(6))],
+])('solveWith(worker) does not mistake %s for a pool per value', async (_, create) => {
+  await settle(rx.lastValueFrom(create().pipe(rx.catchError(() => rx.of(0)))));
+  expect(warnings).toEqual([]);
+});
+
 it('close() ends a pipeline that swallows completion, and says that it was cut short', async () => {
   const pool = openPool(worker, { size: 1 });
   const run = collect(pullFrom([1, 2]).pipe(rx.repeat({ delay: 100 }), solveWith(pool)));
