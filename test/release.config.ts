@@ -1,4 +1,4 @@
-// `npm run test:release`: the compatibility matrix, chaos, and the explorer and property tests at full size.
+// `npm run test:release`: the compatibility matrix, chaos, and the property tests at full size.
 import { defineConfig } from 'vitest/config';
 import { alias } from '../vitest.config.js';
 import { CACHED_NEWEST } from './support/nats/nats-server.mjs';
@@ -22,7 +22,6 @@ export default defineConfig({
         include: ['test/compat/browser/{demo,example,scenarios}.test.ts'],
         env: { TEST_BROWSER: 'firefox' },
       }),
-      fullSize('explorer'),
       compatProject('brokers'),
       compatProject('clients'),
       sourceProject('nats-newest', {

@@ -1,19 +1,16 @@
 const { PROPERTY_RUNS = '0.1', PROPERTY_SEED } = process.env;
 
-/** Factor for the size of every property and of the explorer. `npm test` runs a tenth, and the release tests set 1. */
+/** Factor for the size of every property. `npm test` runs a tenth, and the release tests set 1. */
 const factor = Number(PROPERTY_RUNS);
 
 /** Only the full size is sure to meet every rare case. */
-export const isFullSize: boolean = factor >= 1;
+const isFullSize = factor >= 1;
 
 /** A small run tries the same cases each time, so that it says the same on every machine. A full one tries new ones. */
 const seed = PROPERTY_SEED ?? (isFullSize ? undefined : 1);
 
 /** A count that holds for the full size, at the size of this run. */
 export const scaled = (full: number): number => Math.ceil(full * factor);
-
-/** The first of these worlds for the explorer, or all of them at full size. */
-export const sized = <W>(worlds: readonly W[]): W[] => worlds.slice(0, scaled(worlds.length));
 
 /** Settings of one property, from its number of runs at full size. `PROPERTY_SEED` repeats the same runs. */
 export const runs = (full: number): { numRuns: number; seed?: number } => ({

@@ -26,7 +26,16 @@ export const tier = (
 });
 
 /** The folders of `test` that `npm test` runs. */
-export const QUICK_FOLDERS: string[] = ['processes', 'integration', 'faults', 'contract', 'model', 'types', 'unit'];
+export const QUICK_FOLDERS: string[] = [
+  'processes',
+  'integration',
+  'faults',
+  'contract',
+  'properties',
+  'model',
+  'types',
+  'unit',
+];
 
 /** Finds test files by their text, so that nobody has to keep a list. */
 const filesWith = (text: RegExp): string[] =>
@@ -42,10 +51,7 @@ export const NEED_OWN_PROCESS: string[] = filesWith(
 );
 
 /** These files grow with `PROPERTY_RUNS`. */
-const SIZED = filesWith(/\/property-runs\.js'/);
-
-/** Only the release tests explore these worlds. */
-export const LARGE_WORLDS = 'test/model/explorer-large.test.ts';
+const SIZED = filesWith(/\/(property-runs|invariants)\.js'/);
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -69,20 +75,13 @@ export const sourceProject = (name: string, options: ProjectOptions): TestProjec
   test: { name, testTimeout: 120_000, hookTimeout: 120_000, isolate: false, ...options },
 });
 
-/** A project that runs the explorer or the property tests at full size, multiplied by `PROPERTY_RUNS`. */
-export function fullSize(name: 'explorer' | 'properties' | 'isolated'): TestProjectInlineConfiguration {
+/** A project that runs the property tests at full size, multiplied by `PROPERTY_RUNS`. */
+export function fullSize(name: 'properties' | 'isolated'): TestProjectInlineConfiguration {
   const { PROPERTY_RUNS = '1' } = process.env;
-  const explorer = [LARGE_WORLDS, 'test/model/explorer.test.ts'];
   return sourceProject(name, {
     env: { PROPERTY_RUNS },
     testTimeout: 600_000 * Number(PROPERTY_RUNS),
-    // The explorer throws most of its copies away at once.
-    ...(name === 'explorer'
-      ? { include: explorer, execArgv: ['--max-semi-space-size=64'] }
-      : {
-          include: SIZED.filter((file) => NEED_OWN_PROCESS.includes(file) === (name === 'isolated')),
-          exclude: explorer,
-          isolate: name === 'isolated',
-        }),
+    include: SIZED.filter((file) => NEED_OWN_PROCESS.includes(file) === (name === 'isolated')),
+    isolate: name === 'isolated',
   });
 }

@@ -4,10 +4,6 @@ import type { TaskContext } from 'rearguard/worker';
 import { exposeSolvers } from 'rearguard/worker';
 import { of } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { newPlanState } from '../../../src/dispatch/plan/model/plan-state.js';
-import { recordServiceTime } from '../../../src/dispatch/plan/model/task-cost.js';
-import { plan } from '../../../src/dispatch/plan/plan.js';
-import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { all, latest } from '../../support/mission.js';
 
 const solvers = {
@@ -100,19 +96,6 @@ test('maxQueue counts the calls of all solvers, and a signal cancels only its ow
     { reason: { name: 'AbortError' } },
     { reason: { name: 'QueueFullError' } },
   ]);
-});
-
-test('a new stream begins with the batch size of its own solver', () => {
-  const state = newPlanState({ concurrency: 1, batch: 'auto', stopTimeout: 1, grace: 1, canSeeRunning: true });
-  const rest = { maxUnsettled: 9, resultCapacity: 9, maxAttempts: 1, timeout: undefined, hasTimeouts: false };
-  const batches = ['quick', 'slow', 'quick', 'slow'].map((solver, id) => {
-    plan(state, [{ type: 'feed-opened', feed: { id, solver, queue: new FifoQueue(), ...rest } }]);
-    const feed = state.feeds.get(id);
-    const batch = feed?.batch;
-    if (feed) recordServiceTime(state, feed, solver === 'quick' ? 0.001 : 100, 1);
-    return batch;
-  });
-  expect(batches.map((batch) => batch === 1)).toEqual([true, true, false, true]);
 });
 
 test('a shared pool is replaced when one of its solvers has changed', async () => {

@@ -6,15 +6,15 @@ import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
 import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
 import { PriorityQueue } from '../../../src/dispatch/queue/priority-queue.js';
 import { runs } from '../../support/property-runs.js';
-import { ONE_PER_KEY, Planning } from '../dispatch/plan-driver.js';
 import { ids, taskOf } from './make-task.js';
+
+const context = { now: 0, sendTime: { at: 0 }, passedOver: undefined };
 
 const keyed = (...keys: unknown[]): Task[] => keys.map((key, id) => taskOf({ id, key }));
 
 function queueOf(tasks: readonly Task[], kind: { ranked?: boolean; ordered?: boolean } = {}): TaskQueue {
-  const planning = new Planning();
-  planning.open(1, { queueKind: { ranked: false, keyRules: ONE_PER_KEY, ordered: false, ...kind } });
-  const { queue } = planning.feed(1);
+  const keyRules = { concurrency: 1, rate: undefined, fair: false };
+  const queue = makeQueue({ ranked: false, keyRules, ordered: false, ...kind }, context);
   for (const task of tasks) queue.push(task);
   return queue;
 }
@@ -206,10 +206,9 @@ describe('a queue with keys whose results are to come in order', () => {
 
 describe('the queue that is made', () => {
   test('is the one that the options need', () => {
-    const { state } = new Planning();
     const none = { ranked: false, keyRules: undefined, ordered: false };
-    expect(makeQueue(none, state)).toBeInstanceOf(FifoQueue);
-    expect(makeQueue({ ...none, ordered: true }, state)).toBeInstanceOf(FifoQueue);
-    expect(makeQueue({ ...none, ranked: true }, state)).toBeInstanceOf(PriorityQueue);
+    expect(makeQueue(none, context)).toBeInstanceOf(FifoQueue);
+    expect(makeQueue({ ...none, ordered: true }, context)).toBeInstanceOf(FifoQueue);
+    expect(makeQueue({ ...none, ranked: true }, context)).toBeInstanceOf(PriorityQueue);
   });
 });

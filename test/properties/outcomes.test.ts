@@ -1,0 +1,87 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { forAll } from './support/invariants.js';
+import {
+  children,
+  crashes,
+  delays,
+  duplicates,
+  failures,
+  keyLimits,
+  moments,
+  mostly,
+  oneOf,
+  pauses,
+  rateChanges,
+  rates,
+  resizes,
+  scenarios,
+  shutdowns,
+  type Variation,
+} from './support/scenario.js';
+
+const everything = {
+  job: {
+    failures,
+    failsBy: oneOf('throw', 'hang', 'block'),
+    retryAfter: mostly(undefined, oneOf(undefined, 5, 60)),
+    parts: mostly(undefined, fc.nat(6)),
+    children,
+  },
+  client: {
+    perKey: mostly(undefined, keyLimits),
+    timeout: mostly(undefined, oneOf(200)),
+    maxAttempts: oneOf(3, 2, 1),
+    abortAfter: mostly(undefined, moments),
+    abortAtResult: mostly(undefined, fc.nat(20)),
+  },
+  pool: {
+    rate: mostly(undefined, rates),
+    recycle: mostly(undefined, oneOf({ afterTasks: 1 }, { afterTasks: 5 }, { afterMs: 80 })),
+    spareWorkers: oneOf(undefined, 0, 1),
+  },
+  actions: fc.oneof(pauses, resizes, rateChanges),
+  faults: fc.oneof(crashes, delays, duplicates),
+} satisfies Variation;
+
+describe('every task has one outcome, order and limits hold, and nothing is left behind', () => {
+  test('with all features and faults at once', () => forAll(scenarios(everything), 1_000));
+
+  test('when the pool is closed or terminated at any moment', () =>
+    forAll(scenarios({ ...everything, actions: fc.oneof(shutdowns, everything.actions) }), 600));
+
+  test('with limits per key', () =>
+    forAll(scenarios({ ...everything, client: { ...everything.client, perKey: keyLimits }, maxClients: 2 }), 500));
+
+  test('with ordered generators that are retried or lose their workers', () =>
+    forAll(
+      scenarios({
+        ...everything,
+        job: { failures, parts: fc.option(fc.nat(8), { nil: undefined }) },
+        client: { api: oneOf('solve', 'iterate'), order: oneOf('ordered'), perKey: mostly(undefined, keyLimits) },
+        maxClients: 2,
+      }),
+      500,
+    ));
+});
+
+test('the final status agrees with what the clients and the solver saw', () =>
+  forAll(scenarios({ job: { failures, children }, actions: resizes }), 200, ({ status, clients, executions }) => {
+    const done = clients.flatMap(({ results }) => results).length;
+    const failed = clients.flatMap(({ failed }) => failed).length;
+    const pulled = clients.flatMap(({ pulled }) => pulled).length;
+    const retried = executions.length - done - failed;
+    expect(status).toMatchObject({ phase: 'stopped', pulled, done, failed, retried, cancelled: 0 });
+  }));
+
+test('close() finishes every task that it has accepted', () =>
+  forAll(
+    scenarios({
+      job: { failures, children },
+      actions: fc.oneof(pauses, fc.record({ at: moments, do: oneOf('close') })),
+    }),
+    200,
+    ({ status, clients }) => {
+      expect(status).toMatchObject({ cancelled: 0, done: clients.flatMap(({ results }) => results).length });
+    },
+  ));
