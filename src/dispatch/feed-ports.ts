@@ -1,10 +1,10 @@
 import type { Source } from '../base/contract/source.js';
 import type { KeyAndPriority, Task } from '../base/contract/task.js';
-import type { ResultSink } from '../results/result-sink.js';
+import type { TaskSink } from '../results/result-sink.js';
 import type { FeedCounters } from './plan/model/plan-state.js';
 
 /** Connects a feed to the source of its tasks and the receiver of its outcomes. */
-export interface FeedPorts extends Omit<ResultSink, 'mute' | 'over' | 'drop' | 'giveUp'> {
+export interface FeedPorts extends TaskSink {
   readonly source: Source;
   /** Name of the solver of its tasks, if the workers have named solvers. */
   readonly solver?: string | undefined;

@@ -53,6 +53,7 @@ export interface FeedRequest {
   retryAfter(task: Task, thrown: unknown): number | undefined;
   /** A journal, `deadLetters` or `onOutcome` takes a failure as final, while a cancelled task may come again. */
   readonly keepsFailures?: boolean | undefined;
+  readonly reportsOutcomes?: boolean;
   /** The option `onDropped`. May throw. */
   readonly dropped?: ((tasks: readonly unknown[]) => void) | undefined;
   /** The option `onInterrupted`. May throw. */

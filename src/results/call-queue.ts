@@ -7,18 +7,21 @@ export interface Calls<I> {
   threw(item: I, error: unknown): void;
   /** Follows each call, also one that threw. */
   done(item: I, returned: unknown): void;
-  /** Runs what follows an awaited call. */
+  /** Runs the continuation of an asynchronous call. */
   resume(work: () => void): void;
 }
 
-/** A call whose end waits for its turn. */
+/** A call that is not reported as `done` before the earlier ones are. */
 interface Turn<I> {
   readonly item: I;
   returned: unknown;
   isDone: boolean;
 }
 
-/** Makes a call for each item, in order and a limited number at a time. Synchronous calls cost no promise. */
+/**
+ * Calls a function for each item, in order and with limited concurrency. Unlike `mergeMap`, it allocates nothing for a
+ * call that returns synchronously.
+ */
 export class CallQueue<I> {
   concurrency: number;
   /** Whether calls are `done` in the order in which they began. */
@@ -29,7 +32,7 @@ export class CallQueue<I> {
   private running = 0;
   private isWorking = false;
 
-  constructor(calls: Calls<I>, concurrency: number, keepsOrder: boolean) {
+  constructor(calls: Calls<I>, concurrency: number = Infinity, keepsOrder = false) {
     this.calls = calls;
     this.concurrency = concurrency;
     this.keepsOrder = keepsOrder;
@@ -39,18 +42,13 @@ export class CallQueue<I> {
     return this.running + this.backlog.size === 0 && !this.isWorking;
   }
 
-  /** Whether `work` would begin a call now. */
-  get canWork(): boolean {
-    return !this.isWorking && this.running < this.concurrency && this.backlog.size > 0;
-  }
-
   push(item: I): void {
     this.backlog.push(item);
   }
 
-  /** Begins as many calls as it may. What is pushed during a call comes after it. */
+  /** Starts calls up to the concurrency limit. An item that is pushed during a call waits until that call returns. */
   work(): void {
-    while (this.canWork) {
+    while (!this.isWorking && this.running < this.concurrency && this.backlog.size > 0) {
       this.isWorking = true;
       try {
         this.begin(this.backlog.take());

@@ -1,148 +1,149 @@
 import { RangeSet } from '../base/collections/range-set.js';
+import type { FailedAttempt } from '../base/contract/outcome.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
-import { timeAt } from './delivery.js';
-import type { ResultSink, SinkEvents } from './result-sink.js';
+import { timeAt } from './outcomes.js';
+import type { ResultSink, RunTimes, SinkEvents } from './result-sink.js';
 
-/** The only result of a task. */
-interface Held {
-  readonly worker: WorkerId;
+/** The final result of a task that is ahead of its turn. */
+interface EarlyResult {
   readonly task: Task;
+  readonly worker: WorkerId;
   readonly value: unknown;
   readonly ranMs: number;
 }
 
-/** Results of a task that gives several, or none. */
-interface HeldParts {
-  readonly worker: WorkerId;
-  readonly task: Task;
-  readonly parts: unknown[];
-  /** No more results will come. */
-  isOver: boolean;
-  /** Reports how the task has ended, if that waits for its turn. */
-  tell?: () => void;
-}
-
 /**
- * Passes results on in the order of `seq`, all results of a task before those of the next.
- *
- * An early result is held until all tasks before its own are settled. It counts as not taken until then, so
- * `resultCapacity` limits the number of held results. With `endsInTurn`, failed and cancelled tasks wait likewise.
- * Without it they are reported at once, because a failure then ends the stream.
+ * Passes results on in the order of `seq`, with all results of a task before those of the next. Early results count as
+ * unconsumed, so `resultCapacity` limits them.
  */
-export function orderedSink(
-  inner: ResultSink,
-  events: Pick<SinkEvents, 'consumed' | 'waiting'>,
-  endsInTurn = false,
-): ResultSink {
-  /** Held results by `seq`. */
-  const held = new Map<number, Held | HeldParts>();
-  const skipped = new RangeSet();
-  /** `seq` of the task whose results are next. */
-  let nextSeq = 0;
-  let muted = false;
+export class OrderedSink implements ResultSink {
+  readonly timed: boolean;
+  private readonly inner: ResultSink;
+  private readonly events: SinkEvents;
+  private readonly ordersFailures: boolean;
+  private readonly earlyResults = new Map<number, EarlyResult>();
+  private readonly earlyParts = new Map<number, { task: Task; worker: WorkerId; values: unknown[] }>();
+  private readonly earlyEnds = new Map<number, { task: Task; report(tasks: readonly Task[]): void }>();
+  /** Tasks that left nothing to pass on. No capacity limits their number, so they are stored as ranges. */
+  private readonly skipped = new RangeSet();
+  private nextSeq = 0;
+  private isMuted = false;
 
-  /**
-   * Delivers all results that are next in order, in as few batches as the workers allow. Returns how many were taken.
-   */
-  const flush = (): number => {
-    let taken = 0;
-    let told = 0;
-    while (!muted) {
-      nextSeq = skipped.takeRangeFrom(nextSeq);
-      const next = held.get(nextSeq);
-      if (!next) break;
-      if (!('parts' in next)) {
-        taken += deliverRun(next);
-        continue;
-      }
-      held.delete(nextSeq);
-      if (next.isOver) nextSeq++;
-      if (next.parts.length > 0) taken += inner.parts(next.worker, next.task, next.parts);
-      if (next.tell) told++;
-      next.tell?.();
-      // Later results of this task are passed on at once.
-      if (!next.isOver) break;
+  /** @param ordersFailures - whether tasks that end without a result also wait for their turn */
+  constructor(inner: ResultSink, events: SinkEvents, ordersFailures: boolean) {
+    this.timed = inner.timed;
+    this.inner = inner;
+    this.events = events;
+    this.ordersFailures = ordersFailures;
+  }
+
+  deliver(worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], times: RunTimes): number {
+    if (this.isMuted) return this.inner.deliver(worker, tasks, values, times);
+    if (
+      this.earlyResults.size + this.earlyParts.size === 0 &&
+      tasks.every(({ seq }, at) => seq === this.nextSeq + at)
+    ) {
+      this.nextSeq += tasks.length;
+      return this.inner.deliver(worker, tasks, values, times) + this.flush();
     }
-    if (told > 0) events.waiting(-told);
-    return taken;
-  };
-  /** Delivers consecutive results of the same worker as one batch. */
-  const deliverRun = (first: Held): number => {
-    const run: Held[] = [];
-    for (let next: Held | HeldParts | undefined = first; next && !('parts' in next); next = held.get(nextSeq)) {
-      if (next.worker !== first.worker) break;
-      held.delete(nextSeq);
-      run.push(next);
-      nextSeq = skipped.takeRangeFrom(nextSeq + 1);
+    for (let at = 0; at < tasks.length; at++) {
+      const task = tasks[at] as Task;
+      this.earlyResults.set(task.seq, { task, worker, value: values[at], ranMs: timeAt(times, at) });
     }
-    return inner.deliver(
-      first.worker,
-      run.map(({ task }) => task),
-      run.map(({ value }) => value),
-      run.map(({ ranMs }) => ranMs),
-    );
-  };
-  /** Records that tasks have ended without a last result. */
-  const end = (tasks: readonly Task[], tell: (tasks: readonly Task[]) => void): void => {
-    if (!endsInTurn || muted) tell(tasks);
-    if (muted) return;
+    return this.flush();
+  }
+
+  parts(worker: WorkerId, task: Task, values: readonly unknown[]): number {
+    if (this.isMuted) return values.length;
+    const earlier = this.earlyParts.get(task.seq);
+    if (earlier) for (const value of values) earlier.values.push(value);
+    else if (task.seq === this.nextSeq) return this.inner.parts(worker, task, values);
+    else this.earlyParts.set(task.seq, { task, worker, values: [...values] });
+    return 0;
+  }
+
+  ended(task: Task): void {
+    this.endWithoutResult([task], () => this.inner.ended(task));
+  }
+
+  fail(task: Task, last: FailedAttempt, onAccepted?: () => void): void {
+    this.endWithoutResult([task], () => this.inner.fail(task, last, onAccepted));
+  }
+
+  cancel(tasks: readonly Task[], reason: unknown): void {
+    this.endWithoutResult(tasks, (some) => this.inner.cancel(some, reason));
+  }
+
+  finish(done: () => void): void {
+    this.inner.finish(done);
+  }
+
+  mute(reason: unknown, keepsEarlier?: boolean): void {
+    this.isMuted = true;
+    const settled = [...this.earlyResults.values(), ...this.earlyEnds.values()].map(({ task }) => task);
+    for (const early of [this.earlyResults, this.earlyParts, this.earlyEnds]) early.clear();
+    this.inner.mute(reason, keepsEarlier);
+    if (this.ordersFailures) this.inner.cancel(settled, reason);
+  }
+
+  drop(values: readonly unknown[], reason: unknown): void {
+    this.inner.drop?.(values, reason);
+  }
+
+  stopWaiting(reason: unknown): void {
+    this.inner.stopWaiting?.(reason);
+  }
+
+  private endWithoutResult(tasks: readonly Task[], report: (tasks: readonly Task[]) => void): void {
+    if (!this.ordersFailures || this.isMuted) report(tasks);
+    if (this.isMuted) return;
     for (const task of tasks) {
-      const before = held.get(task.seq) as HeldParts | undefined;
-      if (endsInTurn)
-        held.set(task.seq, { worker: 0, task, parts: [], ...before, isOver: true, tell: () => tell([task]) });
-      else if (before) before.isOver = true;
-      else skipped.add(task.seq);
+      if (this.ordersFailures || this.earlyParts.has(task.seq)) this.earlyEnds.set(task.seq, { task, report });
+      else this.skipped.add(task.seq);
     }
-    if (endsInTurn) events.waiting(tasks.length);
-    const taken = flush();
-    if (taken > 0) events.consumed(taken);
-  };
-  return {
-    timed: inner.timed,
-    deliver(worker, tasks, values, times) {
-      if (muted) return inner.deliver(worker, tasks, values, times);
-      nextSeq = skipped.takeRangeFrom(nextSeq);
-      if (held.size === 0 && tasks.every(({ seq }, i) => seq === nextSeq + i)) {
-        nextSeq += tasks.length;
-        // Nothing is held, so no later result waits for this batch.
-        return inner.deliver(worker, tasks, values, times);
-      }
-      for (const [i, task] of tasks.entries()) {
-        const ranMs = timeAt(times, i);
-        const before = held.get(task.seq);
-        if (before && 'parts' in before) {
-          // An earlier attempt gave several results.
-          before.parts.push(values[i]);
-          before.isOver = true;
-          if (endsInTurn) {
-            before.tell = () => inner.ended(task);
-            events.waiting(1);
-          }
-        } else held.set(task.seq, { worker, task, value: values[i], ranMs });
-      }
-      return flush();
-    },
-    parts(worker, task, values) {
-      if (muted) return values.length;
-      nextSeq = skipped.takeRangeFrom(nextSeq);
-      if (task.seq === nextSeq) return inner.parts(worker, task, values);
-      const before = held.get(task.seq) as HeldParts | undefined;
-      if (before) before.parts.push(...values);
-      else held.set(task.seq, { worker, task, parts: [...values], isOver: false });
-      return 0;
-    },
-    ended: (task) => end([task], () => inner.ended(task)),
-    fail: (task, last, taken) => end([task], () => inner.fail(task, last, taken)),
-    cancel: (tasks, reason) => end(tasks, (some) => inner.cancel(some, reason)),
-    drop: inner.drop,
-    giveUp: inner.giveUp,
-    over: () => inner.over(),
-    mute(keepsEarlier, reason) {
-      muted = true;
-      const settled = [...held.values()].filter((each) => !('parts' in each) || each.isOver).map(({ task }) => task);
-      held.clear();
-      inner.mute(keepsEarlier, reason);
-      if (endsInTurn) inner.cancel(settled, reason);
-    },
-  };
+    if (this.ordersFailures) this.events.waiting(tasks.length);
+    const consumed = this.flush();
+    if (consumed > 0) this.events.consumed(consumed);
+  }
+
+  /** Passes on everything whose turn has come. Returns how many results were consumed. */
+  private flush(): number {
+    let consumed = 0;
+    let reported = 0;
+    for (;;) {
+      this.nextSeq = this.skipped.takeRangeFrom(this.nextSeq);
+      const parts = this.earlyParts.get(this.nextSeq);
+      const result = this.earlyResults.get(this.nextSeq);
+      const end = this.earlyEnds.get(this.nextSeq);
+      if (parts) {
+        this.earlyParts.delete(this.nextSeq);
+        consumed += this.inner.parts(parts.worker, parts.task, parts.values);
+      } else if (result) consumed += this.deliverBatchOf(result.worker);
+      else if (end) {
+        this.earlyEnds.delete(this.nextSeq++);
+        if (!this.ordersFailures) continue;
+        end.report([end.task]);
+        reported++;
+      } else break;
+    }
+    if (reported > 0) this.events.waiting(-reported);
+    return consumed;
+  }
+
+  /** Delivers the next results together, as far as they came from the same worker. */
+  private deliverBatchOf(worker: WorkerId): number {
+    const tasks: Task[] = [];
+    const values: unknown[] = [];
+    const times: number[] = [];
+    let next = this.earlyResults.get(this.nextSeq);
+    while (next?.worker === worker && !this.earlyParts.has(this.nextSeq)) {
+      tasks.push(next.task);
+      values.push(next.value);
+      times.push(next.ranMs);
+      this.earlyResults.delete(this.nextSeq);
+      this.nextSeq = this.skipped.takeRangeFrom(this.nextSeq + 1);
+      next = this.earlyResults.get(this.nextSeq);
+    }
+    return this.inner.deliver(worker, tasks, values, times);
+  }
 }

@@ -1,169 +1,330 @@
 import type { NextObserver } from 'rxjs';
+import { warn } from '#platform';
 import type { DeadLetter, FailedAttempt } from '../base/contract/outcome.js';
-import type { SolveOptions } from '../base/contract/pool-options.js';
-import { CallQueue } from './call-queue.js';
-import { type Delivery, delivery, timeAt } from './delivery.js';
-import { OutcomeHook } from './outcome-hook.js';
-import type { InContext, ResultSink, SinkEvents, ValueOutput } from './result-sink.js';
+import type { Task, WorkerId } from '../base/contract/task.js';
+import { describeThrown } from '../base/errors/describe-thrown.js';
+import { CallQueue, type Calls } from './call-queue.js';
+import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
+import type { ResultBuffer } from './result-buffer.js';
+import type { ResultSink, RunTimes, SinkEvents } from './result-sink.js';
 
-type Options = SolveOptions<unknown, unknown>;
-
-export interface Processing {
-  readonly processResult: Options['processResult'];
+export interface ProcessingOptions {
+  readonly processResult: ((result: unknown, task: unknown) => unknown) | undefined;
   readonly deadLetters: NextObserver<DeadLetter<unknown>> | undefined;
-  readonly onOutcome: Options['onOutcome'];
+  readonly onOutcome: ((outcome: AnyOutcome) => unknown) | undefined;
   readonly processConcurrency: number;
   readonly ordered: boolean;
 }
 
+type Cancellation = { readonly reason: unknown } | undefined;
+
+/** A result, or the end of a task, on its way through the user's callbacks. */
+interface Item {
+  readonly task: Task;
+  /** A `result` settles its task and a `part` does not. With `end`, a task has completed or was cancelled without one. */
+  readonly kind: 'result' | 'part' | 'end' | 'failure';
+  /** The result, or the last attempt of a failed task. */
+  readonly value: unknown;
+  readonly worker: WorkerId | undefined;
+  readonly ranMs: number;
+  /** The value to emit. */
+  output: unknown;
+  /** Whether it was passed to `processResult` or `deadLetters`. */
+  isProcessed: boolean;
+  /** Set if the task counts as cancelled, whatever the worker has answered. */
+  cancelled: Cancellation;
+  onAccepted: (() => void) | undefined;
+}
+
+function newItem(task: Task, kind: Item['kind'], value?: unknown, worker?: WorkerId, ranMs = 0): Item {
+  return {
+    task,
+    kind,
+    value,
+    worker,
+    ranMs,
+    output: value,
+    isProcessed: false,
+    cancelled: undefined,
+    onAccepted: undefined,
+  };
+}
+
 /**
  * Passes results to `processResult` and failed tasks to `deadLetters`, then both to `onOutcome`, and awaits each call.
- * Results that wait count against `resultCapacity`, and other outcomes against `queueCapacity`. A slow function
- * therefore slows down the dispatch. `inner` gets what none of these functions takes.
+ * Waiting results count against `resultCapacity` and other outcomes against `queueCapacity`, so a slow callback slows
+ * down the dispatch.
  */
-export function processingSink(
-  { processResult, deadLetters, onOutcome, processConcurrency, ordered }: Processing,
-  inner: ResultSink,
-  output: ValueOutput,
-  inContext: InContext,
-  events: SinkEvents,
-): ResultSink {
-  /** Set once no further outcome is processed. Those that wait still are, until `muted` is set. */
-  let closed: Delivery['cancelled'];
-  let muted: Delivery['cancelled'];
-  let isOver = false;
-  /** Results, and other outcomes, that are through and not reported to the pool yet. */
-  let taken = 0;
-  let through = 0;
+export class ProcessingSink implements ResultSink, Calls<Item> {
+  readonly timed: boolean;
+  /** Set once new items are cancelled. Those that wait are still processed until `muted` is set too. */
+  private closed: Cancellation;
+  muted: Cancellation;
+  private readonly options: ProcessingOptions;
+  private readonly buffer: ResultBuffer;
+  private readonly events: SinkEvents;
+  private readonly results: CallQueue<Item>;
+  private readonly failures: CallQueue<Item>;
+  private readonly reporter: OutcomeReporter | undefined;
+  /** The items that have left during the current batch. */
+  private releasedResults = 0;
+  private releasedOthers = 0;
+  private onIdle: (() => void) | undefined;
 
-  const process = (each: Delivery): unknown => {
-    const { task, kind, value } = each;
-    each.cancelled ??= muted;
-    each.isHandled = !each.cancelled && kind !== 'end' && !!(kind === 'failure' ? deadLetters : processResult);
-    if (!each.isHandled) return undefined;
+  constructor(options: ProcessingOptions, buffer: ResultBuffer, events: SinkEvents) {
+    const { onOutcome, processConcurrency, ordered } = options;
+    this.timed = onOutcome !== undefined;
+    this.options = options;
+    this.buffer = buffer;
+    this.events = events;
+    this.results = new CallQueue<Item>(this, processConcurrency, ordered);
+    // In an unordered stream, failed tasks do not wait for `processResult`.
+    this.failures = ordered ? this.results : new CallQueue<Item>(this, processConcurrency, false);
+    this.reporter = onOutcome && new OutcomeReporter(onOutcome, options, this);
+  }
+
+  deliver(worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], times: RunTimes): number {
+    if (this.isBypassed) return this.buffer.deliver(worker, tasks, values, times);
+    return this.addResults(tasks.map((task, at) => newItem(task, 'result', values[at], worker, timeAt(times, at))));
+  }
+
+  parts(worker: WorkerId, task: Task, values: readonly unknown[]): number {
+    if (this.isBypassed) return this.buffer.parts(worker, task, values);
+    // The outcome of a task must not overtake its results.
+    if (this.reporter) this.results.keepsOrder = true;
+    return this.addResults(values.map((value) => newItem(task, 'part', value, worker)));
+  }
+
+  ended(task: Task): void {
+    if (this.reporter) this.addOthers([newItem(task, 'end', undefined, task.worker)]);
+  }
+
+  fail(task: Task, last: FailedAttempt, onAccepted?: () => void): void {
+    if (!this.options.deadLetters && !this.reporter) return this.buffer.fail(task, last);
+    this.addOthers([{ ...newItem(task, 'failure', last, last.workerId, last.ranMs), onAccepted }]);
+  }
+
+  cancel(tasks: readonly Task[], reason: unknown): void {
+    if (this.reporter) this.addOthers(tasks.map((task) => ({ ...newItem(task, 'end'), cancelled: { reason } })));
+  }
+
+  finish(done: () => void): void {
+    this.onIdle = done;
+    this.finishIfIdle();
+  }
+
+  mute(reason: unknown, keepsEarlier = false): void {
+    this.closed ??= { reason };
+    this.buffer.mute();
+    if (keepsEarlier || this.muted) return;
+    this.muted = { reason };
+    // The waiting items are cancelled now, so they need not wait for the running calls.
+    this.results.concurrency = this.failures.concurrency = Infinity;
+    // The stream must not finish before the caller has cancelled it with its reason.
+    queueMicrotask(() => this.resume(() => this.work()));
+  }
+
+  drop(values: readonly unknown[], reason: unknown): void {
+    this.reporter?.drop(values, reason);
+  }
+
+  stopWaiting(reason: unknown): void {
+    this.resume(() => this.reporter?.stopWaiting(reason));
+  }
+
+  call(item: Item): unknown {
+    const { processResult, deadLetters } = this.options;
+    const { task, kind, value } = item;
+    item.cancelled ??= this.muted;
+    if (item.cancelled || kind === 'end') return undefined;
+    item.isProcessed = (kind === 'failure' ? deadLetters : processResult) !== undefined;
     if (kind !== 'failure') return processResult?.(value, task.value);
-    const { index, attempts, history = [value as FailedAttempt] } = task;
-    return deadLetters?.next({ task: task.value, index, error: (value as FailedAttempt).error, attempts, history });
-  };
-  const threw = (each: Delivery, error: unknown): void => {
-    each.cancelled = { reason: error };
-    // Without an order, the results that wait are no later than the failure.
-    if (each.kind === 'failure' && !ordered) events.failed(error);
-    else fail(error, undefined);
-  };
-  const processed = (each: Delivery, returned: unknown): void => {
-    if (each.isHandled) each.processed = returned;
-    if (hook) hook.push(each);
-    else done(each);
-  };
-  const done = (each: Delivery): void => {
-    const isWanted = !each.cancelled && !muted && !output.closed;
-    if (each.kind === 'result' || each.kind === 'part') taken += isWanted ? output.emit(each.processed) : 1;
-    else {
-      through++;
-      if (isWanted) each.taken?.();
+    const last = value as FailedAttempt;
+    const { index, attempts, history = [last] } = task;
+    return deadLetters?.next({ task: task.value, index, error: last.error, attempts, history });
+  }
+
+  threw(item: Item, error: unknown): void {
+    item.cancelled = { reason: error };
+    // In an unordered stream, the waiting results count as earlier than the failure.
+    if (item.kind === 'failure' && !this.options.ordered) this.events.failed(error);
+    else this.abort(error);
+  }
+
+  done(item: Item, returned: unknown): void {
+    if (item.isProcessed) item.output = returned;
+    if (this.reporter) this.reporter.report(item);
+    else this.release(item);
+  }
+
+  resume(work: () => void): void {
+    const consumed = this.batch(work);
+    if (consumed > 0) this.events.consumed(consumed);
+    this.finishIfIdle();
+  }
+
+  /** Passes on an item that has been through all callbacks. */
+  release(item: Item): void {
+    const isWanted = !item.cancelled && !this.muted;
+    if (item.kind === 'result' || item.kind === 'part') {
+      const consumed = isWanted ? this.buffer.add(item.output) : 1;
+      this.releasedResults += consumed;
+    } else {
+      this.releasedOthers++;
+      if (isWanted) item.onAccepted?.();
     }
-  };
-  const fail = (error: unknown, about: Delivery | undefined): boolean => {
-    if (muted || (closed && about?.cancelled)) return false;
-    mute(false, error);
-    events.fatal(error);
+  }
+
+  /** Ends the stream with the error of a callback. Returns false if an earlier error takes precedence. */
+  abort(error: unknown, item?: Item): boolean {
+    if (this.muted || (this.closed && item?.cancelled)) return false;
+    this.mute(error);
+    this.events.fatal(error);
     return true;
-  };
-  /** Runs `work` in the context of the consumer. Returns how many results were taken. */
-  const run = (work: () => void): number => {
-    inContext(work);
-    const [count, others] = [taken, through];
-    taken = through = 0;
-    if (others > 0) events.waiting(-others);
-    return count;
-  };
-  const resume = (work: () => void): void => {
-    const count = run(work);
-    if (count > 0) events.consumed(count);
-    reportIfDrained();
-  };
-  const reportIfDrained = (): void => {
-    // After `mute`, the values of running calls are not needed, and one may never return.
-    if (!isOver || !(hook ? hook.isIdle : muted || (calls.isIdle && letters.isIdle))) return;
-    isOver = false;
-    events.drained();
-  };
-  const mute = (keepsEarlier?: boolean, reason?: unknown): void => {
-    closed ??= { reason };
-    inner.mute();
-    if (keepsEarlier || muted) return;
-    muted = { reason };
-    // What waits is cancelled now, and need not wait for the calls that run.
-    calls.concurrency = letters.concurrency = Infinity;
-    // In a microtask: the caller of `mute` still has to cancel the feed with its reason.
-    queueMicrotask(() => resume(work));
-  };
-  const push = (each: Delivery): void => {
-    each.cancelled ??= closed;
-    if (hook) inContext(() => hook.expect(each));
-    const followsParts = hook && each.task.several;
-    (each.kind === 'failure' && !followsParts ? letters : calls).push(each);
-  };
-  const pushEnd = (each: Delivery): void => {
-    events.waiting(1);
-    push(each);
-  };
-  const work = (): void => {
-    letters.work();
-    calls.work();
-  };
-  const workNow = (): number => {
-    const count = calls.canWork ? run(work) : 0;
-    // A callback may have ended the stream. The caller must record the taken results before that is reported.
-    if (isOver) queueMicrotask(reportIfDrained);
-    return count;
-  };
+  }
 
-  const newQueue = () => new CallQueue({ call: process, threw, done: processed, resume }, processConcurrency, ordered);
-  const calls = newQueue();
-  // Without an order, failed tasks do not wait for `processResult`.
-  const letters = ordered ? calls : newQueue();
-  const hook =
-    onOutcome && new OutcomeHook(onOutcome, { done, resume, fail, muted: () => muted }, processConcurrency, ordered);
-  const passesResults = !processResult && !hook && !ordered;
+  /** Whether results go straight to the buffer, because no callback will see them or has to come before them. */
+  private get isBypassed(): boolean {
+    return !this.reporter && (this.closed !== undefined || !(this.options.processResult || this.options.ordered));
+  }
 
-  return {
-    timed: hook !== undefined,
-    deliver(worker, tasks, values, times) {
-      if (passesResults || (closed && !hook)) return inner.deliver(worker, tasks, values, times);
-      for (const [at, task] of tasks.entries()) push(delivery(task, 'result', values[at], worker, timeAt(times, at)));
-      return workNow();
-    },
-    parts(worker, task, values) {
-      if (passesResults || (closed && !hook)) return inner.parts(worker, task, values);
-      // The end of a task must not overtake its results.
-      if (hook) calls.keepsOrder = true;
-      for (const value of values) push(delivery(task, 'part', value, worker, 0));
-      return workNow();
-    },
-    ended(task) {
-      if (!hook) return;
-      pushEnd(delivery(task, 'end', undefined, task.worker, 0));
-      resume(work);
-    },
-    fail(task, last, whenTaken) {
-      if (!deadLetters && !hook) return inner.fail(task, last);
-      pushEnd(Object.assign(delivery(task, 'failure', last, last.workerId, last.ranMs), { taken: whenTaken }));
-      resume(work);
-    },
-    cancel(tasks, reason) {
-      if (!hook) return inner.cancel(tasks, reason);
-      for (const task of tasks)
-        pushEnd(Object.assign(delivery(task, 'end', undefined, undefined, 0), { cancelled: { reason } }));
-      resume(work);
-    },
-    drop: hook && ((values, reason) => resume(() => hook.drop(values, reason))),
-    giveUp: hook && ((reason) => resume(() => hook.giveUp(reason))),
-    over() {
-      isOver = true;
-      reportIfDrained();
-    },
-    mute,
-  };
+  private addResults(items: readonly Item[]): number {
+    const consumed = this.batch(() => this.add(items));
+    // A callback may have ended the stream. The caller must record the consumed results before it finishes.
+    if (this.onIdle) queueMicrotask(() => this.finishIfIdle());
+    return consumed;
+  }
+
+  private addOthers(items: readonly Item[]): void {
+    if (items.length > 0) this.events.waiting(items.length);
+    this.resume(() => this.add(items));
+  }
+
+  private add(items: readonly Item[]): void {
+    for (const item of items) {
+      item.cancelled ??= this.closed;
+      this.reporter?.expect(item);
+      const followsParts = this.reporter && item.task.several;
+      (item.kind === 'failure' && !followsParts ? this.failures : this.results).push(item);
+    }
+    this.work();
+  }
+
+  private work(): void {
+    this.failures.work();
+    this.results.work();
+  }
+
+  /** Runs `work` in the async context of the consumer. Returns how many results were consumed. */
+  private batch(work: () => void): number {
+    this.buffer.batch(work);
+    const { releasedResults, releasedOthers } = this;
+    this.releasedResults = this.releasedOthers = 0;
+    if (releasedOthers > 0) this.events.waiting(-releasedOthers);
+    return releasedResults;
+  }
+
+  private finishIfIdle(): void {
+    const { onIdle, reporter } = this;
+    if (!onIdle) return;
+    // A muted stream does not need the values of running calls, and one of them may never return.
+    const isIdle = reporter ? reporter.isIdle : this.muted || (this.results.isIdle && this.failures.isIdle);
+    if (!isIdle) return;
+    this.onIdle = undefined;
+    this.buffer.finish(onIdle);
+  }
+}
+
+/**
+ * Calls `onOutcome` exactly once per task, however the stream ends. When in doubt, it reports a task as cancelled: a
+ * broker then redelivers it, whereas a wrong `done` would lose it.
+ */
+class OutcomeReporter {
+  private readonly sink: ProcessingSink;
+  private readonly isOrdered: boolean;
+  private readonly queued: CallQueue<Item>;
+  private readonly immediate: CallQueue<AnyOutcome>;
+  private readonly unreported = new Set<Item>();
+  /** Streaming tasks with a result that was not processed. */
+  private readonly incomplete = new WeakMap<Task, Cancellation>();
+  /** The first cancelled task of an ordered stream. No later offset may be committed. */
+  private gap: Item | undefined;
+  private stopped: Cancellation;
+  private hasWarned = false;
+
+  constructor(onOutcome: (outcome: AnyOutcome) => unknown, options: ProcessingOptions, sink: ProcessingSink) {
+    this.sink = sink;
+    this.isOrdered = options.ordered;
+    const resume = (work: () => void): void => sink.resume(work);
+    const call = (item: Item): unknown => {
+      const outcome = this.takeOutcome(item);
+      return outcome && onOutcome(outcome);
+    };
+    this.queued = new CallQueue(
+      { call, threw: (item, error) => this.threw(error, item), done: (item) => sink.release(item), resume },
+      options.ordered ? 1 : options.processConcurrency,
+    );
+    this.immediate = new CallQueue({ call: onOutcome, threw: (_, error) => this.threw(error), done() {}, resume });
+  }
+
+  get isIdle(): boolean {
+    return this.stopped !== undefined || (this.unreported.size === 0 && this.queued.isIdle && this.immediate.isIdle);
+  }
+
+  /** Registers an item before it is processed, so that it is reported even if `processResult` never returns. */
+  expect(item: Item): void {
+    this.propagateCancellation(item);
+    if (item.kind !== 'part') this.unreported.add(item);
+    if (this.stopped) this.stopWaiting(this.stopped.reason);
+  }
+
+  report(item: Item): void {
+    this.queued.push(item);
+    this.queued.work();
+  }
+
+  /** Dropped values occupy no capacity, so they are reported immediately: nothing would limit a queue of them. */
+  drop(values: readonly unknown[], reason: unknown): void {
+    for (const value of values)
+      this.immediate.push(cancelledOutcome({ value, index: -1, attempts: 0, leasedAt: 0, queuedAt: 0 }, reason));
+    this.sink.resume(() => this.immediate.work());
+  }
+
+  /** Reports all remaining tasks as cancelled, without waiting for the running calls. */
+  stopWaiting(reason: unknown): void {
+    this.stopped = { reason };
+    for (const { task } of this.unreported) this.immediate.push(cancelledOutcome(task, reason));
+    this.unreported.clear();
+    this.immediate.work();
+  }
+
+  private takeOutcome(item: Item): AnyOutcome | undefined {
+    const { task, kind, value, worker, ranMs } = item;
+    // `onOutcome` may be what saves a result, and saving must not start after the stream has ended.
+    if (!item.isProcessed) item.cancelled ??= this.sink.muted;
+    this.propagateCancellation(item);
+    if (!this.unreported.delete(item)) return undefined;
+    if (item.cancelled) return cancelledOutcome(task, item.cancelled.reason);
+    return kind === 'failure' ? failedOutcome(task, value as FailedAttempt) : doneOutcome(task, value, worker, ranMs);
+  }
+
+  private threw(error: unknown, item?: Item): void {
+    if (!this.sink.abort(error, item) && !this.hasWarned) {
+      this.hasWarned = true;
+      warn(`onOutcome threw while its stream ended: ${describeThrown(error)}`);
+    }
+    if (!item) return;
+    item.cancelled ??= { reason: error };
+    this.propagateCancellation(item);
+  }
+
+  /** Cancels an item that depends on a cancelled one, and records a cancelled item for those that depend on it. */
+  private propagateCancellation(item: Item): void {
+    const { task } = item;
+    const isAfterGap = this.gap !== undefined && task.seq > this.gap.task.seq;
+    item.cancelled ??= isAfterGap ? this.gap?.cancelled : task.several && this.incomplete.get(task);
+    if (!item.cancelled) return;
+    if (item.kind === 'part') this.incomplete.set(task, item.cancelled);
+    if (this.isOrdered && !isAfterGap) this.gap = item;
+  }
 }

@@ -46,7 +46,7 @@ class BoundSource implements Source {
   }
 
   drain(): boolean {
-    return this.ask(() => this.source.drain?.());
+    return this.inContext(() => this.source.drain?.() ?? false);
   }
 
   close(): void {
@@ -54,26 +54,14 @@ class BoundSource implements Source {
   }
 
   isSpent(): boolean {
-    return this.ask(() => this.source.isSpent?.());
-  }
-
-  /** Calls an optional method of the source in its context. Without the method, the answer is no. */
-  private ask(question: () => boolean | undefined): boolean {
-    let answer = false;
-    this.inContext(() => {
-      answer = question() ?? false;
-    });
-    return answer;
+    return this.inContext(() => this.source.isSpent?.() ?? false);
   }
 }
 
 /** Opens a source in an async context, and makes all later calls to it in the same context. */
 export function sourceInContext(open: OpenSource<unknown>, inContext: InContext): OpenSource<unknown> {
   return (sink, sourceOptions, from) => {
-    let source: Source | undefined;
-    inContext(() => {
-      source = open(sink, sourceOptions, from);
-    });
-    return new BoundSource(source as Source, inContext);
+    const source = inContext(() => open(sink, sourceOptions, from));
+    return new BoundSource(source, inContext);
   };
 }

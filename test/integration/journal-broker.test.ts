@@ -120,11 +120,12 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
   });
 
   it.each([1_000, 'always'] as const)('gives back what a failing disk has not stored (syncMs: %s)', async (syncMs) => {
-    const { pool, run } = consumer({ ordered });
+    const { pool, run, solved } = consumer({ ordered });
     const no = new Error('no space');
+    // The header must not fail, or a slow machine would end the stream before it has pulled a message.
     const disk: Disk =
       syncMs === 'always'
-        ? { ...DISK, fdatasync: (_, done) => void setImmediate(done, no) }
+        ? { ...DISK, fdatasync: (_, done) => void setImmediate(done, solved.length > 0 ? no : null) }
         : {
             ...DISK,
             writeSync(file, bytes, ...rest) {

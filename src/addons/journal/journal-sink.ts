@@ -37,8 +37,6 @@ interface Parts extends SeveralResults {
 /** Stores each outcome in the journal, and then passes it on. */
 export class JournalSink implements ResultSink {
   readonly timed: boolean;
-  readonly drop: ResultSink['drop'];
-  readonly giveUp: ResultSink['giveUp'];
   private readonly run: SinkRun;
   private readonly lines = new LineWriter();
   private readonly texts: OutcomeTexts;
@@ -56,7 +54,8 @@ export class JournalSink implements ResultSink {
   private readonly takenBefore = new WeakSet<object>();
   /** Batches that are not stored yet, oldest first. */
   private readonly storing: (readonly Task[])[] = [];
-  private isOver = false;
+  /** Set from `finish` until all outcomes are stored. */
+  private onFinished: (() => void) | undefined;
   private isMuted = false;
   /** Why it is muted. */
   private reason: unknown;
@@ -66,16 +65,8 @@ export class JournalSink implements ResultSink {
     this.run = run;
     this.texts = new OutcomeTexts(run.serializer);
     this.events = events;
-    this.inner = make(receiptConsumer(target, run.taken), receiptHooks(options, this.takenBefore), {
-      consumed: (count) => events.consumed(count),
-      waiting: (count) => events.waiting(count),
-      fatal: (error) => events.fatal(error),
-      failed: (error) => events.failed(error),
-      drained: () => run.close(() => events.drained()),
-    });
+    this.inner = make(receiptConsumer(target, run.taken), receiptHooks(options, this.takenBefore), events);
     this.timed = this.inner.timed;
-    this.drop = this.inner.drop;
-    this.giveUp = this.inner.giveUp;
     this.emitsFailures = target.wanted === 'outcomes';
     this.isDirect = target.wanted === 'values' && !options.ordered && !options.processResult && !run.acknowledges;
   }
@@ -218,16 +209,24 @@ export class JournalSink implements ResultSink {
     this.inner.cancel(tasks, reason);
   }
 
-  over(): void {
-    this.isOver = true;
-    this.overIfStored();
+  drop(values: readonly unknown[], reason: unknown): void {
+    this.inner.drop?.(values, reason);
   }
 
-  mute(keepsEarlier?: boolean, reason?: unknown): void {
+  stopWaiting(reason: unknown): void {
+    this.inner.stopWaiting?.(reason);
+  }
+
+  finish(done: () => void): void {
+    this.onFinished = done;
+    this.finishIfStored();
+  }
+
+  mute(reason: unknown, keepsEarlier?: boolean): void {
     this.isMuted = true;
     this.reason ??= reason;
-    this.inner.mute(keepsEarlier, reason);
-    this.overIfStored();
+    this.inner.mute(reason, keepsEarlier);
+    this.finishIfStored();
   }
 
   /** Appends records, then passes on their outcomes. Returns how many results the consumer has taken by now. */
@@ -251,7 +250,7 @@ export class JournalSink implements ResultSink {
         if (!isLater) takenAtOnce = passed;
         else if (passed > 0) this.events.consumed(passed);
         if (count > 0) this.run.stored(tasks);
-        this.overIfStored();
+        this.finishIfStored();
       });
       isLater = true;
       // They wait for the disk, and the consumer must not be said to have them.
@@ -265,12 +264,13 @@ export class JournalSink implements ResultSink {
     return takenAtOnce;
   }
 
-  private overIfStored(): void {
-    if (!this.isOver || (this.storing.length > 0 && !this.isMuted)) return;
-    this.isOver = false;
+  private finishIfStored(): void {
+    const { onFinished } = this;
+    if (!onFinished || (this.storing.length > 0 && !this.isMuted)) return;
+    this.onFinished = undefined;
     // After an error, the rest may never be stored.
     for (const tasks of this.storing.splice(0)) this.inner.cancel(tasks, this.reason);
-    this.inner.over();
+    this.inner.finish(() => this.run.close(onFinished));
   }
 
   /** Returns what is stored of a task. A message of a broker is of no use to a later run, and cannot be written. */

@@ -29,22 +29,16 @@ export function ticketedRun({ open, options }: KeptStream, ticketOf: (task: unkn
     join: () => undefined,
     sink(make, target, events) {
       if (target.wanted === 'outcomes' || !options.onOutcome) return make(target, options, events);
-      return make(
-        ticketed(target, underWay),
-        { ...options, processResult },
-        {
-          consumed: (count) => events.consumed(count),
-          waiting: (count) => events.waiting(count),
-          fatal: (error) => events.fatal(error),
-          failed: (error) => events.failed(error),
-          drained() {
-            isOver = true;
-            underWay.forEach(dropHeld);
-            underWay.clear();
-            events.drained();
-          },
-        },
-      );
+      const sink = make(ticketed(target, underWay), { ...options, processResult }, events);
+      const finish = sink.finish.bind(sink);
+      sink.finish = (done) =>
+        finish(() => {
+          isOver = true;
+          underWay.forEach(dropHeld);
+          underWay.clear();
+          done();
+        });
+      return sink;
     },
   };
 }
@@ -66,7 +60,6 @@ function ticketed(target: Exclude<ResultConsumer, { wanted: 'outcomes' }>, under
   }
   const { consumer } = target;
   const { outlet } = consumer;
-  if (!outlet) throw new TypeError('the results of a queue need a consumer with an outlet');
   return {
     wanted: target.wanted,
     consumer: {

@@ -254,7 +254,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     if (this.isDelivered) return;
     this.cancelTimer = this.pool.after(this.pool.sourceOptions.stopTimeout, () => {
       this.mute(reason);
-      this.sink.giveUp?.(reason);
+      this.sink.stopWaiting?.(reason);
     });
   }
 
@@ -289,7 +289,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     if (this.isFailing) return;
     if (this.isDelivered || this.cancelReason) return this.mute(error);
     this.isFailing = true;
-    this.sink.mute(true, error);
+    this.sink.mute(error, true);
     this.cancel(error);
   }
 
@@ -334,7 +334,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
       if (this.isDelivered || this.cancelReason) warn(`onDropped threw ${describeThrown(error)}`);
       else this.failed(error);
     }
-    const isTold = this.request.dropped || this.sink.drop;
+    const isTold = this.request.dropped || this.request.reportsOutcomes;
     if (isTold || !this.isDrained || cause || this.cancelReason || (!this.earlyEnd?.isWanted && !this.hasEnded)) return;
     warn(`a drain has left ${values.length} tasks of the scheduler unsolved. To get them, give the option onDropped`);
   }
@@ -439,7 +439,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   /** Lets nothing more reach the consumer. */
   private mute(reason: unknown): void {
     this.isFailing = false;
-    this.sink.mute(false, (this.cancelReason ?? { error: reason }).error);
+    this.sink.mute((this.cancelReason ?? { error: reason }).error);
   }
 
   private cancelTasks(reason: unknown): void {

@@ -8,8 +8,8 @@ import { markTasks } from '../../base/task-marks.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { refusal } from '../../platform/option-rules.js';
-import { makeSink, type ResultConsumer } from '../../results/make-sink.js';
-import type { InContext } from '../../results/result-sink.js';
+import { createSink } from '../../results/create-sink.js';
+import type { InContext, ResultConsumer } from '../../results/result-sink.js';
 import type { StartScheduler } from '../../scheduler/adapters/from-thread.js';
 import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
@@ -111,6 +111,7 @@ export function streamFrom<T, R>(
       progress: onProgress && ((value, task) => inContext(() => onProgress(value, task as T))),
       rerun: consumer.wanted === 'outcomes' || takesOneResult ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),
+      reportsOutcomes: options.onOutcome !== undefined,
       keepsFailures: (options.journal ?? options.deadLetters ?? options.onOutcome) !== undefined,
       dropped:
         onDropped &&
@@ -122,7 +123,7 @@ export function streamFrom<T, R>(
       signal,
       isMission,
       sink(events) {
-        const make: MakeSink = (target, options, events) => makeSink(target, options, inContext, events);
+        const make: MakeSink = (target, options, events) => createSink(target, options, inContext, events);
         return kept?.sink(make, consumer, events) ?? make(consumer, stream.options, events);
       },
       ended,

@@ -10,6 +10,7 @@ import type { FeedRequest } from '../pool-types.js';
 interface Listener {
   noteGivenUp(tasks: readonly Task[]): void;
   noteCounts(counts: StreamCounts): void;
+  drained(): void;
   failed(error: unknown): void;
   whileOpen<V>(work: () => V): V;
   refuse(values: readonly unknown[], reason: unknown): void;
@@ -95,7 +96,7 @@ export class OutcomeRelay implements FeedPorts {
 
   over(counts: StreamCounts): void {
     this.feed.noteCounts(counts);
-    this.sink.over();
+    this.sink.finish(() => this.feed.drained());
   }
 
   fatal(error: unknown, unqueued?: readonly unknown[]): void {

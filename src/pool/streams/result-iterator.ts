@@ -1,7 +1,7 @@
 import { captureContext } from '#platform';
 import type { Ticket } from '../../base/contract/pipeline.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
-import type { InContext, PullingConsumer, ResultBuffer } from '../../results/result-sink.js';
+import type { InContext, PullingConsumer, ReadableBuffer } from '../../results/result-sink.js';
 import type { Ending, FeedHandle } from '../pool-types.js';
 
 /**
@@ -35,7 +35,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   readonly returnEndsReads = true;
   private readonly beginStream: BeginIteration;
   private readonly inContext: InContext | undefined;
-  private buffer: ResultBuffer | undefined;
+  private buffer: ReadableBuffer | undefined;
   private handle: FeedHandle | undefined;
   private hasBegun = false;
   /** What `next()` reports after the last buffered result; reported only once. */
@@ -50,7 +50,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   private readonly hands: [Ticket[], ...Ticket[][]] = [[]];
   private hasLoop = false;
   private readonly consumer = {
-    attach: (buffer: ResultBuffer): void => {
+    attach: (buffer: ReadableBuffer): void => {
       this.buffer = buffer;
     },
     arrived: (): void => this.settlePending(),

@@ -3,8 +3,7 @@ import type { StreamId } from '../../base/contract/task.js';
 import type { HoldingIterator } from '../../base/interop/held.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
-import type { ResultConsumer } from '../../results/make-sink.js';
-import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
+import type { ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
 import type { CheckedWorker } from '../../workers/check-worker.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 

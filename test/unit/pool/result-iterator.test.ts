@@ -1,25 +1,22 @@
 import { describe, expect, test } from 'vitest';
 import type { Ending } from '../../../src/pool/pool-types.js';
 import { ResultIterator } from '../../../src/pool/streams/result-iterator.js';
-import { pullBuffer } from '../../../src/results/pull-buffer.js';
-import type { ValueOutput } from '../../../src/results/result-sink.js';
+import { PullBuffer } from '../../../src/results/result-buffer.js';
+import { Heard } from '../results/sink-recorder.js';
 import { settled } from '../scheduler/settled.js';
 
 /** A stream that the test controls. */
-class Stream {
+class Stream extends Heard {
   readonly log: string[] = [];
-  taken = 0;
   begun = 0;
-  exit: ValueOutput | undefined;
+  buffer: PullBuffer | undefined;
   end: (ending?: Ending) => void = () => undefined;
   /** Whether the stream ends as soon as it is abandoned. */
   endsAtOnce = true;
   readonly iteration = new ResultIterator<string>((consumer, inContext, ended) => {
     this.begun++;
     this.end = ended;
-    inContext(() => {
-      this.exit = pullBuffer(consumer, { consumed: (count) => (this.taken += count) }, 16);
-    });
+    this.buffer = new PullBuffer(consumer, inContext, this, 16);
     return {
       drain: () => undefined,
       cancel: (reason) => this.log.push(`cancel: ${reason}`),
@@ -31,7 +28,7 @@ class Stream {
   });
 
   give(...values: string[]): void {
-    for (const value of values) this.taken += this.exit?.emit(value) ?? 0;
+    for (const value of values) this.taken += this.buffer?.add(value) ?? 0;
   }
 }
 

@@ -2,14 +2,14 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RangeSet } from '../../../src/base/collections/range-set.js';
 import type { Task } from '../../../src/base/contract/task.js';
-import { orderedSink } from '../../../src/results/ordered-sink.js';
+import { OrderedSink } from '../../../src/results/ordered-sink.js';
 import { runs } from '../../support/property-runs.js';
 import { failed, give, Heard, recordingSink, tasks } from './sink-recorder.js';
 
 function setUp() {
   const inner = recordingSink();
   const heard = new Heard();
-  return { inner, heard, sink: orderedSink(inner, heard) };
+  return { inner, heard, sink: new OrderedSink(inner, heard, false) };
 }
 
 describe('results in order', () => {
@@ -61,9 +61,9 @@ describe('results in order', () => {
   test('are dropped once nothing more is to reach the consumer', () => {
     const { inner, sink } = setUp();
     give(sink, [1]);
-    sink.mute();
+    sink.mute('why');
     expect(give(sink, [0])).toBe(1);
-    sink.over();
+    sink.finish(() => undefined);
     // The muted sink behind it drops what still comes.
     expect(inner.log).toEqual(['mute', '1: r0', 'over']);
   });
@@ -92,7 +92,7 @@ describe('results in order', () => {
     // An attempt may return a single result although earlier attempts returned several.
     expect(give(sink, [1])).toBe(0);
     sink.ended(first);
-    expect(inner.log).toEqual(['ended 0', '1: old new r1']);
+    expect(inner.log).toEqual(['ended 0', '1: old new', '1: r1']);
     expect(give(sink, [2])).toBe(1);
   });
 

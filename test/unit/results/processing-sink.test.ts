@@ -1,21 +1,21 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/base/contract/task.js';
-import { type Processing, processingSink } from '../../../src/results/processing-sink.js';
-import { PushOutput } from '../../../src/results/push-output.js';
+import { Outlet } from '../../../src/pipeline/outlet.js';
+import { type ProcessingOptions, ProcessingSink } from '../../../src/results/processing-sink.js';
+import { PushBuffer } from '../../../src/results/result-buffer.js';
 import { runs } from '../../support/property-runs.js';
-import { failed, give, Heard, NO, recordingSink, tasks } from './sink-recorder.js';
+import { failed, give, Heard, NO, tasks } from './sink-recorder.js';
 
 /** Calls of `processResult` that the test settles. */
 class Desk {
   readonly begun: string[] = [];
   readonly emitted: unknown[] = [];
   readonly heard = new Heard();
-  readonly inner = recordingSink();
   private readonly ends = new Map<unknown, { resolve(value: unknown): void; reject(error: unknown): void }>();
-  private readonly processing: Processing;
+  private readonly processing: ProcessingOptions;
 
-  constructor(processing: Partial<Processing> = {}) {
+  constructor(processing: Partial<ProcessingOptions> = {}) {
     this.processing = {
       processResult: (result) => {
         this.begun.push(String(result));
@@ -30,12 +30,12 @@ class Desk {
   }
 
   get sink() {
-    const exit = new PushOutput(
-      { closed: false, next: (value) => this.emitted.push(value) },
+    const buffer = new PushBuffer(
+      { closed: false, outlet: new Outlet(), next: (value) => this.emitted.push(value) },
       (work) => work(),
       this.heard,
     );
-    const sink = processingSink(this.processing, this.inner, exit, (work) => work(), this.heard);
+    const sink = new ProcessingSink(this.processing, buffer, this.heard);
     Object.defineProperty(this, 'sink', { value: sink });
     return sink;
   }
@@ -139,8 +139,8 @@ describe('processResult', () => {
       give(desk.sink, [0, 1, 2]);
       await desk.breakOff('r0');
       expect(desk.heard.errors).toEqual([NO]);
-      desk.sink.mute();
-      desk.sink.over();
+      desk.sink.mute(NO);
+      desk.sink.finish(desk.heard.drained);
       expect(desk.heard.isDrained).toBe(true);
     },
   );
@@ -148,7 +148,7 @@ describe('processResult', () => {
   test('is waited for before the stream is over', async () => {
     const desk = new Desk({ processConcurrency: 2 });
     give(desk.sink, [0, 1, 2]);
-    desk.sink.over();
+    desk.sink.finish(desk.heard.drained);
     await desk.end('r1');
     await desk.end('r0');
     expect(desk.heard.isDrained).toBe(false);
@@ -159,13 +159,12 @@ describe('processResult', () => {
   test('has nothing emitted any more once nobody listens', async () => {
     const desk = new Desk();
     give(desk.sink, [0, 1]);
-    desk.sink.mute();
+    desk.sink.mute(NO);
     await desk.end('r0');
-    desk.sink.over();
+    desk.sink.finish(desk.heard.drained);
     expect(desk.emitted).toEqual([]);
     expect(desk.begun).toEqual(['r0']);
     expect(desk.heard.isDrained).toBe(true);
-    expect(desk.inner.log).toEqual(['mute']);
   });
 
   test.each(['before', 'after'])(
@@ -173,9 +172,9 @@ describe('processResult', () => {
     async (when) => {
       const desk = new Desk({ processConcurrency: 2 });
       give(desk.sink, [0, 1, 2]);
-      if (when === 'before') desk.sink.mute();
-      desk.sink.over();
-      if (when === 'after') desk.sink.mute();
+      if (when === 'before') desk.sink.mute(NO);
+      desk.sink.finish(desk.heard.drained);
+      if (when === 'after') desk.sink.mute(NO);
       await Promise.resolve();
       expect(desk.heard.isDrained).toBe(true);
       await desk.end('r0');
@@ -186,10 +185,10 @@ describe('processResult', () => {
 
   test('holds no results that come after nobody listens', () => {
     const desk = new Desk();
-    desk.sink.mute();
+    desk.sink.mute(NO);
     expect(give(desk.sink, [0, 1])).toBe(2);
     expect(desk.sink.parts(1, tasks(2)[0] as Task, ['a', 'b', 'c'])).toBe(3);
-    desk.sink.over();
+    desk.sink.finish(desk.heard.drained);
     expect([desk.begun, desk.heard.isDrained]).toEqual([[], true]);
   });
 
@@ -197,7 +196,7 @@ describe('processResult', () => {
     const desk = new Desk();
     desk.sink.fail(tasks(0)[0] as never, failed());
     desk.sink.cancel(tasks(1), 'why');
-    expect(desk.inner.log).toEqual(['failed 0', 'cancelled 1']);
+    expect([desk.begun, desk.heard.errors]).toEqual([[], [NO]]);
   });
 
   test('is never under way more often than it may, and every value is emitted once', async () => {
@@ -229,7 +228,7 @@ describe('processResult', () => {
           if (running.length > 0 && pick() % 2 === 0) await endOne();
           expect(taken + desk.heard.taken).toBe(desk.emitted.length);
         }
-        desk.sink.over();
+        desk.sink.finish(desk.heard.drained);
         while (running.length > 0) await endOne();
         const all = Array.from({ length: next }, (_, seq) => `r${seq}`);
         expect(ordered ? desk.emitted : new Set(desk.emitted)).toEqual(ordered ? all : new Set(all));

@@ -1,29 +1,18 @@
 import { describe, expect, test } from 'vitest';
-import { pullBuffer } from '../../../src/results/pull-buffer.js';
-import type { ResultBuffer } from '../../../src/results/result-sink.js';
-import { valueSink } from '../../../src/results/value-sink.js';
+import { PullBuffer } from '../../../src/results/result-buffer.js';
 import { failed, give, Heard, NO, tasks } from './sink-recorder.js';
 
-function setUp(arrived: (buffer: ResultBuffer) => void = () => undefined, capacity = 16) {
+function setUp(arrived: (buffer: PullBuffer) => void = () => undefined, capacity = 16) {
   const heard = new Heard();
-  let buffer: ResultBuffer | undefined;
-  const exit = pullBuffer(
-    {
-      attach: (given) => {
-        buffer = given;
-      },
-      arrived: () => arrived(buffer as ResultBuffer),
-    },
-    heard,
-    capacity,
-  );
-  return { heard, buffer: buffer as ResultBuffer, sink: valueSink(exit, (work) => work(), heard) };
+  const consumer = { attach: () => undefined, arrived: () => arrived(buffer) };
+  const buffer: PullBuffer = new PullBuffer(consumer, (work) => work(), heard, capacity);
+  return { heard, buffer };
 }
 
 describe('results that are taken one by one', () => {
   test('count as not taken until each is', () => {
-    const { sink, buffer, heard } = setUp();
-    expect(give(sink, [0, 1])).toBe(0);
+    const { buffer, heard } = setUp();
+    expect(give(buffer, [0, 1])).toBe(0);
     expect(buffer.size).toBe(2);
     expect(buffer.take()).toBe('r0');
     expect(heard.taken).toBe(1);
@@ -33,8 +22,8 @@ describe('results that are taken one by one', () => {
   });
 
   test('are reported in lots of a sixteenth of the capacity while there are more, and all once there are none', () => {
-    const { sink, buffer, heard } = setUp(undefined, 160);
-    give(sink, [...Array(24).keys()]);
+    const { buffer, heard } = setUp(undefined, 160);
+    give(buffer, [...Array(24).keys()]);
     const reported = Array.from({ length: 24 }, () => {
       buffer.take();
       return heard.taken;
@@ -43,8 +32,8 @@ describe('results that are taken one by one', () => {
   });
 
   test('are reported in lots of 64 at most', () => {
-    const { sink, buffer, heard } = setUp(undefined, 1_000_000);
-    give(sink, [...Array(65).keys()]);
+    const { buffer, heard } = setUp(undefined, 1_000_000);
+    give(buffer, [...Array(65).keys()]);
     for (let n = 0; n < 63; n++) buffer.take();
     expect(heard.taken).toBe(0);
     buffer.take();
@@ -52,33 +41,33 @@ describe('results that are taken one by one', () => {
   });
 
   test('are reported with their arrival if somebody is waiting for them', () => {
-    const { sink, heard } = setUp((buffer) => buffer.take());
-    expect(give(sink, [0, 1])).toBe(2);
+    const { buffer, heard } = setUp((buffer) => buffer.take());
+    expect(give(buffer, [0, 1])).toBe(2);
     expect(heard.taken).toBe(0);
   });
 
   test('can be undefined', () => {
-    const { sink, buffer } = setUp();
-    sink.deliver(1, tasks(0), [undefined], 1);
+    const { buffer } = setUp();
+    buffer.deliver(1, tasks(0), [undefined], 1);
     expect(buffer.size).toBe(1);
     expect(buffer.take()).toBeUndefined();
   });
 
   test('that came before a failure stay, and nothing is added', () => {
-    const { sink, buffer, heard } = setUp();
-    give(sink, [0]);
-    sink.fail(tasks(1)[0] as never, failed());
+    const { buffer, heard } = setUp();
+    give(buffer, [0]);
+    buffer.fail(tasks(1)[0] as never, failed());
     expect(heard.errors).toEqual([NO]);
-    sink.mute();
-    give(sink, [2]);
+    buffer.mute();
+    give(buffer, [2]);
     expect(buffer.size).toBe(1);
     expect(buffer.take()).toBe('r0');
   });
 
   test('keep nobody from ending: the stream is over although they are not taken', () => {
-    const { sink, heard } = setUp();
-    give(sink, [0]);
-    sink.over();
+    const { buffer, heard } = setUp();
+    give(buffer, [0]);
+    buffer.finish(heard.drained);
     expect(heard.isDrained).toBe(true);
   });
 });

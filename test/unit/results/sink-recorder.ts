@@ -26,9 +26,9 @@ export class Heard implements SinkEvents {
     this.errors.push(error);
   }
 
-  drained(): void {
+  readonly drained = (): void => {
     this.isDrained = true;
-  }
+  };
 }
 
 export const NO = new Error('no');
@@ -66,7 +66,7 @@ export function recordingSink(): ResultSink & { readonly log: string[]; readonly
     ended: (task) => log.push(`ended ${task.seq}`),
     fail: (task) => log.push(`failed ${task.seq}`),
     cancel: (cancelled) => log.push(`cancelled ${cancelled.map(({ seq }) => seq).join(' ')}`),
-    over: () => log.push('over'),
+    finish: () => log.push('over'),
     mute: () => log.push('mute'),
   };
 }

@@ -1,5 +1,5 @@
 import type { Task, WorkerId } from '../../../base/contract/task.js';
-import { type MakeSink, orderedSink, type ResultSink, type SinkEvents } from '../../../pool/extension.js';
+import { type MakeSink, OrderedSink, type ResultSink, type SinkEvents } from '../../../pool/extension.js';
 import { checkLine, noJsonError } from './json-line.js';
 import type { RunArguments } from './run-arguments.js';
 
@@ -12,18 +12,16 @@ export const printingSink =
     if (output !== undefined) {
       sink = wholeTasks(sink, events);
       // Results that wait for their turn must go on counting against the capacity.
-      if (options.ordered) sink = orderedSink(sink, events, true);
+      if (options.ordered) sink = new OrderedSink(sink, events, true);
     }
-    return {
-      ...sink,
-      check({ value: task }, result) {
-        try {
-          checkLine(outcomes ? { task, result } : result);
-        } catch (error) {
-          throw noJsonError(error as Error);
-        }
-      },
+    sink.check = ({ value: task }, result) => {
+      try {
+        checkLine(outcomes ? { task, result } : result);
+      } catch (error) {
+        throw noJsonError(error as Error);
+      }
     };
+    return sink;
   };
 
 /**
@@ -39,7 +37,11 @@ function wholeTasks(inner: ResultSink, events: SinkEvents): ResultSink {
     events.consumed(inner.parts(parts.worker, task, parts.values) - parts.values.length);
   };
   return {
-    ...inner,
+    timed: inner.timed,
+    finish: (done) => inner.finish(done),
+    mute: (reason, keepsEarlier) => inner.mute(reason, keepsEarlier),
+    drop: (values, reason) => inner.drop?.(values, reason),
+    stopWaiting: (reason) => inner.stopWaiting?.(reason),
     parts(worker, task, values) {
       const parts = held.get(task) ?? { worker, values: [] };
       held.set(task, parts);

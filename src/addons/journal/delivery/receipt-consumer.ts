@@ -90,7 +90,6 @@ class Emitter {
   constructor(consumer: Consumer<unknown>, taken: TakenOutcomes) {
     this.consumer = consumer;
     this.taken = taken;
-    if (!consumer.outlet) return;
     consumer.outlet.hold = (earlier) => {
       if (this.outcome === undefined) return earlier;
       this.claim ??= taken.claim(this.outcome);
@@ -104,7 +103,7 @@ class Emitter {
     this.taken.passing();
     this.outcome = outcome;
     this.claim = undefined;
-    if (consumer.outlet) announce(consumer.outlet);
+    announce(consumer.outlet);
     consumer.next(value);
     const { claim } = this;
     this.outcome = outerOutcome;

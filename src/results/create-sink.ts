@@ -1,0 +1,28 @@
+import { OrderedSink } from './ordered-sink.js';
+import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
+import { OutcomeBuffer, PullBuffer, PushBuffer } from './result-buffer.js';
+import type { InContext, ResultConsumer, ResultSink, SinkEvents } from './result-sink.js';
+
+/**
+ * Builds the path of the results of a stream. The steps in brackets exist only if an option needs them.
+ *
+ * dispatcher → [OrderedSink] → [ProcessingSink] → ResultBuffer → consumer
+ */
+export function createSink(
+  { wanted, consumer }: ResultConsumer,
+  options: ProcessingOptions & { readonly resultCapacity: number },
+  inContext: InContext,
+  events: SinkEvents,
+): ResultSink {
+  if (wanted === 'outcomes') {
+    const outcomes = new OutcomeBuffer(consumer, inContext, events);
+    return options.ordered ? new OrderedSink(outcomes, events, true) : outcomes;
+  }
+  const buffer =
+    wanted === 'values'
+      ? new PushBuffer(consumer, inContext, events)
+      : new PullBuffer(consumer, inContext, events, options.resultCapacity);
+  const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;
+  const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events) : buffer;
+  return options.ordered ? new OrderedSink(sink, events, handlesFailures) : sink;
+}

@@ -1,0 +1,206 @@
+import { ArrayQueue } from '../base/collections/array-queue.js';
+import type { FailedAttempt } from '../base/contract/outcome.js';
+import type { Task, WorkerId } from '../base/contract/task.js';
+import { dropHeld } from '../base/interop/held.js';
+import { rxjsClock } from '../platform/clocks.js';
+import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
+import type { Consumer, InContext, PullingConsumer, ReadableBuffer, ResultSink, RunTimes, SinkEvents } from './result-sink.js';
+
+/**
+ * Holds the results of a stream until its consumer takes them. They count against `resultCapacity` and `resultBytes`
+ * until then, so the dispatcher never overfills it. A failed task that gets this far ends the stream.
+ */
+export abstract class ResultBuffer implements ResultSink {
+  readonly timed: boolean = false;
+  protected readonly values: ArrayQueue<unknown> = new ArrayQueue();
+  protected readonly events: SinkEvents;
+  protected isMuted = false;
+  /** Runs a callback that calls `add` or the user's functions. The async context changes once for all of these calls. */
+  readonly batch: (work: () => void) => void;
+
+  constructor(batch: ResultBuffer['batch'], events: SinkEvents) {
+    this.batch = batch;
+    this.events = events;
+  }
+
+  /** Offers a value to the consumer. Returns how many values it took during the call. */
+  abstract add(value: unknown): number;
+
+  abstract finish(done: () => void): void;
+
+  deliver(_worker: WorkerId, _tasks: readonly Task[], values: readonly unknown[], _times: RunTimes): number {
+    return this.addAll(values);
+  }
+
+  parts(_worker: WorkerId, _task: Task, values: readonly unknown[]): number {
+    return this.addAll(values);
+  }
+
+  ended(): void {}
+
+  fail(_task: Task, last: FailedAttempt): void {
+    if (!this.isMuted) this.events.failed(last.error);
+  }
+
+  cancel(_tasks: readonly Task[], _reason: unknown): void {}
+
+  mute(): void {
+    this.isMuted = true;
+  }
+
+  protected addAll(values: readonly unknown[]): number {
+    let consumed = 0;
+    this.batch(() => {
+      // The consumer may end the stream between two values of a batch.
+      for (let at = 0; at < values.length; at++) consumed += this.isMuted ? 1 : this.add(values[at]);
+    });
+    return consumed;
+  }
+}
+
+/** The result buffer of an Observable. Values pass straight through unless a downstream stage has paused the stream. */
+export class PushBuffer extends ResultBuffer {
+  private readonly consumer: Consumer<unknown>;
+  private isFlushing = false;
+  private isDiscarding = false;
+  private onEmpty: (() => void) | undefined;
+
+  constructor(consumer: Consumer<unknown>, inContext: InContext, events: SinkEvents) {
+    const { outlet } = consumer;
+    super((work) => inContext(() => outlet.batch(work)), events);
+    this.consumer = consumer;
+    outlet.waiting = this.values;
+    outlet.onResume = () => this.flush();
+    outlet.onFail = () => {
+      // Downstream stages drop their values when the error arrives, so leave these to the run that redelivers them.
+      this.isDiscarding ||= consumer.keep !== undefined && this.values.size > 0;
+      this.flush();
+    };
+  }
+
+  add(value: unknown): number {
+    const { consumer, values } = this;
+    if (values.size === 0 && !consumer.outlet.isPaused) {
+      this.emit(value);
+      return 1;
+    }
+    values.push(consumer.keep ? consumer.keep(value) : value);
+    return 0;
+  }
+
+  /** An Observable completes only when its result buffer is empty. */
+  finish(done: () => void): void {
+    if (this.values.size > 0 || this.isFlushing) this.onEmpty = done;
+    else done();
+  }
+
+  private emit(value: unknown): void {
+    const { consumer } = this;
+    if (this.isDiscarding || consumer.closed) return;
+    consumer.next(value);
+    consumer.outlet.emitted();
+  }
+
+  private flush(): void {
+    const { values, consumer } = this;
+    if (this.isFlushing || values.size === 0) return;
+    let consumed = 0;
+    this.batch(() => {
+      this.isFlushing = true;
+      for (; values.size > 0 && !consumer.outlet.isPaused; consumed++) this.emit(values.take());
+      this.isFlushing = false;
+    });
+    this.events.consumed(consumed);
+    const { onEmpty } = this;
+    this.onEmpty = undefined;
+    if (onEmpty) this.finish(onEmpty);
+  }
+}
+
+/** The result buffer of `outcomes()`, which emits failed and cancelled tasks too. */
+export class OutcomeBuffer extends PushBuffer {
+  override readonly timed = true;
+
+  override deliver(worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], times: RunTimes): number {
+    return this.addAll(tasks.map((task, at) => doneOutcome(task, values[at], worker, timeAt(times, at))));
+  }
+
+  override fail(task: Task, last: FailedAttempt): void {
+    this.addUnreserved([failedOutcome(task, last)]);
+  }
+
+  override cancel(tasks: readonly Task[], reason: unknown): void {
+    this.addUnreserved(tasks.map((task) => cancelledOutcome(task, reason)));
+  }
+
+  /** The dispatcher counts only results. Other outcomes must occupy capacity too, or they could pile up without limit. */
+  private addUnreserved(outcomes: readonly AnyOutcome[]): void {
+    const buffered = outcomes.length - this.addAll(outcomes);
+    if (buffered > 0) this.events.consumed(-buffered);
+  }
+}
+
+const GROUPS_PER_CAPACITY = 16;
+const MAX_GROUP_SIZE = 64;
+/** A slower consumer is reported after each result, so that the scheduler sees steady demand. */
+const MAX_GROUP_MS = 50;
+
+/**
+ * The result buffer of an iterator. It reports consumed results in groups: freeing capacity for one task at a time
+ * would send each task in its own message.
+ */
+export class PullBuffer extends ResultBuffer implements ReadableBuffer {
+  private readonly consumer: PullingConsumer;
+  private readonly groupSize: number;
+  private unreported = 0;
+  private reportedAt = rxjsClock.now();
+  private isAdding = false;
+
+  constructor(consumer: PullingConsumer, inContext: InContext, events: SinkEvents, capacity: number) {
+    super(inContext, events);
+    this.consumer = consumer;
+    this.groupSize = Math.min(MAX_GROUP_SIZE, Math.ceil(capacity / GROUPS_PER_CAPACITY));
+    consumer.attach(this);
+  }
+
+  get size(): number {
+    return this.values.size;
+  }
+
+  add(value: unknown): number {
+    if (this.consumer.skips?.(value)) return 1;
+    this.values.push(value);
+    this.isAdding = true;
+    this.consumer.arrived();
+    this.isAdding = false;
+    return this.size === 0 ? this.takeUnreported() : 0;
+  }
+
+  take(): unknown {
+    const value = this.values.take();
+    this.unreported++;
+    if (this.isAdding) return value;
+    const now = rxjsClock.now();
+    // An empty buffer is always reported, because the next result may need the capacity.
+    if (this.size === 0 || this.unreported >= this.groupSize || now - this.reportedAt >= MAX_GROUP_MS) {
+      this.reportedAt = now;
+      this.events.consumed(this.takeUnreported());
+    }
+    return value;
+  }
+
+  clear(): void {
+    this.values.takeUpTo(Infinity).forEach(dropHeld);
+  }
+
+  /** The buffer stays readable after the stream has ended, so a loop can await `close()` without a deadlock. */
+  finish(done: () => void): void {
+    done();
+  }
+
+  private takeUnreported(): number {
+    const count = this.unreported;
+    this.unreported = 0;
+    return count;
+  }
+}
