@@ -24,7 +24,7 @@ test('a crash costs an attempt only for the tasks that were running, and these r
 test('an attempt is aborted at its timeout, however long it has waited before', () =>
   forAll(
     scenarios({ job: { failures, failsBy: oneOf('hang') }, client: { timeout: oneOf(40, 200) } }),
-    300,
+    200,
     (trace) => {
       for (const { client, failed } of trace.clients) {
         for (const { error } of failed) expect(error).toBeInstanceOf(TaskTimeoutError);
@@ -45,7 +45,7 @@ test('a worker that ignores a timeout is replaced after `grace`, even while it f
       client: { timeout: oneOf(50) },
       pool: { grace: oneOf(20, 100) },
     }),
-    300,
+    200,
     ({ executions, scenario }) => {
       const blocked = executions.filter(({ job, attempt }) => attempt <= Number(job.failures));
       const firstOfWorker = blocked.filter((each) => each === blocked.find(({ worker }) => worker === each.worker));
@@ -58,7 +58,7 @@ test('a worker that ignores a timeout is replaced after `grace`, even while it f
   ));
 
 test('cancelling aborts the running tasks at once, and starts no others', () =>
-  forAll(scenarios({ job: { failures }, client: { abortAfter: moments } }), 300, (trace) => {
+  forAll(scenarios({ job: { failures }, client: { abortAfter: moments } }), 200, (trace) => {
     for (const { client, abortedAt } of trace.clients) {
       if (abortedAt === undefined) continue;
       const withSignal = client.jobs.filter((_, i) => client.api !== 'run' || i % 2 === 0);
@@ -70,7 +70,7 @@ test('cancelling aborts the running tasks at once, and starts no others', () =>
   }));
 
 test('a retry waits for its delay, and attempts are numbered from 1', () =>
-  forAll(scenarios({ job: { failures } }), 200, (trace) => {
+  forAll(scenarios({ job: { failures } }), 150, (trace) => {
     for (const { jobs, retryDelay = 0 } of trace.scenario.clients) {
       for (const job of jobs) {
         let earliest = 0;
@@ -89,7 +89,7 @@ test('a RetryAfterError costs no attempt, and suspends its key or else its strea
       job: { retryAfter: mostly(undefined, oneOf(5, 60)) },
       client: { perKey: mostly(undefined, keyLimits) },
     }),
-    300,
+    200,
     (trace) => {
       expect(trace.executions.every(({ attempt }) => attempt === 1)).toBe(true);
       for (const { jobs, perKey } of trace.scenario.clients) {

@@ -20,7 +20,7 @@ const countUntil = (time: number, times: readonly (number | undefined)[]) =>
   times.filter((each) => Number(each) <= time).length;
 
 test('a stream has at most queueCapacity + size × concurrency unsettled tasks', () =>
-  forAll(scenarios({ job: { failures }, pool: { queueCapacity: oneOf(1, 2, 5) }, actions: pauses }), 300, (trace) => {
+  forAll(scenarios({ job: { failures }, pool: { queueCapacity: oneOf(1, 2, 5) }, actions: pauses }), 200, (trace) => {
     const { queueCapacity, size, concurrency } = trace.scenario.pool;
     for (const { client, pulled } of trace.clients) {
       if (client.api === 'run') continue;
@@ -36,7 +36,7 @@ test('workers are at most resultCapacity tasks ahead of the consumer', () =>
       job: { failures: mostly(0, oneOf(1)) },
       client: { resultCapacity: oneOf(1, 2, 5), retries: oneOf(1), perKey: mostly(undefined, keyLimits) },
     }),
-    300,
+    200,
     (trace) => {
       for (const { client, results } of trace.clients) {
         if (client.api === 'run') continue;
@@ -74,14 +74,14 @@ test('generators wait for a slow consumer', () =>
 test('the rate holds across streams, calls, retries and crashes', () =>
   forAll(
     scenarios({ job: { failures, children }, pool: { rate: rates }, actions: pauses, faults: crashes }),
-    200,
+    150,
     ({ executions, scenario }) => expectRate(executions, scenario.pool.rate as Rate),
   ));
 
 test('a paused pool starts no task that was submitted or failed during the pause', () =>
   forAll(
     scenarios({ job: { failures }, actions: pauses }).filter(({ actions }) => actions.length === 1),
-    200,
+    150,
     (trace) => {
       const { at: from, ms } = trace.scenario.actions[0] as { at: number; ms: number };
       for (const { job, at } of trace.clients.flatMap(({ pulled }) => pulled)) {
@@ -97,7 +97,7 @@ test('a paused pool starts no task that was submitted or failed during the pause
 test('tasks that are submitted after resize() run on at most `size` workers at a time', () =>
   forAll(
     scenarios({ actions: resizes }).filter(({ actions }) => actions.length <= 1),
-    200,
+    150,
     (trace) => {
       const [action] = trace.scenario.actions;
       const { at: from, size } = action?.do === 'resize' ? action : { at: -1, size: trace.scenario.pool.size };

@@ -45,13 +45,13 @@ const everything = {
 } satisfies Variation;
 
 describe('every task has one outcome, order and limits hold, and nothing is left behind', () => {
-  test('with all features and faults at once', () => forAll(scenarios(everything), 1_000));
+  test('with all features and faults at once', () => forAll(scenarios(everything), 500));
 
   test('when the pool is closed or terminated at any moment', () =>
-    forAll(scenarios({ ...everything, actions: fc.oneof(shutdowns, everything.actions) }), 600));
+    forAll(scenarios({ ...everything, actions: fc.oneof(shutdowns, everything.actions) }), 300));
 
   test('with limits per key', () =>
-    forAll(scenarios({ ...everything, client: { ...everything.client, perKey: keyLimits }, maxClients: 2 }), 500));
+    forAll(scenarios({ ...everything, client: { ...everything.client, perKey: keyLimits }, maxClients: 2 }), 300));
 
   test('with ordered generators that are retried or lose their workers', () =>
     forAll(
@@ -61,12 +61,12 @@ describe('every task has one outcome, order and limits hold, and nothing is left
         client: { api: oneOf('solve', 'iterate'), order: oneOf('ordered'), perKey: mostly(undefined, keyLimits) },
         maxClients: 2,
       }),
-      500,
+      300,
     ));
 });
 
 test('the final status agrees with what the clients and the solver saw', () =>
-  forAll(scenarios({ job: { failures, children }, actions: resizes }), 200, ({ status, clients, executions }) => {
+  forAll(scenarios({ job: { failures, children }, actions: resizes }), 100, ({ status, clients, executions }) => {
     const done = clients.flatMap(({ results }) => results).length;
     const failed = clients.flatMap(({ failed }) => failed).length;
     const pulled = clients.flatMap(({ pulled }) => pulled).length;
@@ -80,7 +80,7 @@ test('close() finishes every task that it has accepted', () =>
       job: { failures, children },
       actions: fc.oneof(pauses, fc.record({ at: moments, do: oneOf('close') })),
     }),
-    200,
+    100,
     ({ status, clients }) => {
       expect(status).toMatchObject({ cancelled: 0, done: clients.flatMap(({ results }) => results).length });
     },

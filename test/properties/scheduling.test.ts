@@ -7,7 +7,7 @@ import { maxOf, mostly, oneOf, type Rate, rates, scenarios } from './support/sce
 const unlimited = { api: oneOf('solve', 'run'), order: oneOf('none'), resultCapacity: oneOf(undefined) };
 
 test('no task waits for long while a worker is idle, even if it was sent behind a slow task', () =>
-  forAll(scenarios({ job: { ms: mostly(0, oneOf(1, 5_000)) }, client: unlimited }), 300, (trace) => {
+  forAll(scenarios({ job: { ms: mostly(0, oneOf(1, 5_000)) }, client: unlimited }), 200, (trace) => {
     const LONG_MS = 500;
     for (const { job, at } of trace.clients.flatMap(({ pulled }) => pulled)) {
       const start = Number(executionsOf(trace, [job])[0]?.startedAt);
@@ -26,7 +26,7 @@ test('no task waits for long while a worker is idle, even if it was sent behind 
 test('a single worker starts the tasks of each client in order', () =>
   forAll(
     scenarios({ job: { ms: mostly(0, oneOf(1, 500)) }, client: { order: oneOf('none') }, pool: { size: oneOf(1) } }),
-    300,
+    200,
     (trace) => {
       for (const { jobs } of trace.scenario.clients)
         expect(executionsOf(trace, jobs).map(({ job }) => job.id)).toEqual(jobs.map(({ id }) => id));

@@ -1,6 +1,6 @@
 import { type Outcome, type Pool, type SolveOptions, TaskError } from 'rearguard';
+import { wait } from '../../support/virtual-time.js';
 import type { Client, Job } from './scenario.js';
-import { wait } from './virtual-time.js';
 
 /** What a client has seen. */
 export interface ClientTrace {

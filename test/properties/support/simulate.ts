@@ -2,10 +2,10 @@ import { openPool, type Pool, type PoolStatus } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom } from 'rxjs';
 import { vi } from 'vitest';
+import { inVirtualTime, wait } from '../../support/virtual-time.js';
 import { type ClientTrace, runClient } from './client.js';
 import type { Action, Job, Scenario } from './scenario.js';
 import { type Execution, recordingSolver } from './solver.js';
-import { inVirtualTime, wait } from './virtual-time.js';
 
 /** Everything that could be observed from outside the pool while a scenario ran. */
 export interface Trace {

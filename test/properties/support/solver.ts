@@ -1,6 +1,6 @@
 import { RetryAfterError, type TaskContext } from 'rearguard/worker';
+import { wait } from '../../support/virtual-time.js';
 import { type Job, resultsOf } from './scenario.js';
-import { wait } from './virtual-time.js';
 
 /** One call of the solver. */
 export interface Execution {
