@@ -7,10 +7,9 @@ import { emitAs } from '../../pipeline/call-stack.js';
 import { Outlet } from '../../pipeline/outlet.js';
 import { callable, checkAll, flag, or, whole } from '../../platform/option-rules.js';
 import { fromAsyncIterable } from '../../scheduler/adapters/from-async-iterable.js';
-import { fromObservable } from '../../scheduler/adapters/from-observable.js';
-import { EMPTY_SOURCE } from '../../scheduler/failed-source.js';
+import { fromObservable, isAnyObservable, toObservable } from '../../scheduler/adapters/from-observable.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
-import { isAnyObservable, toObservable } from '../../scheduler/to-rxjs-observable.js';
+import { EMPTY_SOURCE } from '../../scheduler/source-lifecycle.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 
 /** Options of `mapAsync`. An option that is `undefined` has its default. */

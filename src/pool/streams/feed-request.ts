@@ -14,7 +14,7 @@ import type { StartScheduler } from '../../scheduler/adapters/from-thread.js';
 import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
 import { isDropping } from '../../scheduler/overflow-buffer.js';
-import { sourceInContext } from '../../scheduler/source-in-context.js';
+import { sourceInContext } from '../../scheduler/source-lifecycle.js';
 import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 import { keyRulesOf } from '../options/key-option-rules.js';

@@ -5,9 +5,7 @@ import { endsReads, iteratorFrom, readStep } from '../../base/interop/iterator-p
 import { rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { warnOfStuckScheduler } from '../../platform/stuck-scheduler.js';
-import { failedSource } from '../failed-source.js';
-import { readOnce } from '../refuse-second-read.js';
-import { reportReleaseError } from '../release-error.js';
+import { failedSource, readOnce, reportReleaseError } from '../source-lifecycle.js';
 
 /**
  * Pulls values from an async iterable, one at a time, while there are credits.

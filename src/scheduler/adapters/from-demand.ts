@@ -3,9 +3,8 @@ import type { DemandScheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource, Overflow } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
 import { rxjsClock } from '../../platform/clocks.js';
-import { openPushed } from '../open-push-source.js';
 import type { OverflowBuffer } from '../overflow-buffer.js';
-import { isAnyObservable, toObservable } from '../to-rxjs-observable.js';
+import { isAnyObservable, openPushed, toObservable } from './from-observable.js';
 
 /**
  * Makes a scheduler from an Observable that produces only as many tasks as are requested.

@@ -1,9 +1,9 @@
-import type { EventLoop, OpenSource } from '../../base/contract/source.js';
-import { iteratorFrom } from '../../base/interop/iterator-protocol.js';
+import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../../base/contract/source.js';
+import { iteratorFrom, stepOf } from '../../base/interop/iterator-protocol.js';
+import { estimateBytes, SMALL_TASK_BYTES } from '../../base/serialization/estimate-bytes.js';
 import { eventLoop } from '../../platform/event-loop.js';
-import { failedSource } from '../failed-source.js';
-import { IteratorSource } from '../iterator-source.js';
-import { readOnce } from '../refuse-second-read.js';
+import { TimeSlice } from '../../platform/time-slice.js';
+import { failedSource, readOnce, reportReleaseError } from '../source-lifecycle.js';
 
 /**
  * Pulls exactly as many values from an iterable as there are credits.
@@ -36,4 +36,181 @@ function isOwn(iterator: Iterator<unknown>, iterable: Iterable<unknown>): boolea
     (iterator as unknown) !== iterable &&
     /^(Array|Set|Map) Iterator$/.test(String(Reflect.get(iterator, Symbol.toStringTag)))
   );
+}
+
+/** Why a round of pulling ended. */
+type Stop = 'no credit' | 'larger task' | 'turn over' | 'finished' | 'threw' | 'closed';
+
+/** A synchronous iterator as a source. */
+class IteratorSource<T> implements Source {
+  dropped = 0;
+  private readonly iterator: Iterator<T>;
+  /**
+   * Read once, as `for … of` does. Reading it for each value would be slow, because the iterators of each generator
+   * function have a shape of their own.
+   */
+  private next: Iterator<T>['next'] | undefined;
+  private readonly sink: SourceSink<T>;
+  private readonly env: EventLoop;
+  private readonly stage: Stage | undefined;
+  private readonly isOwn: boolean;
+  private readonly turn: TimeSlice;
+  /** `spent`: the iterator has finished or thrown, and the sink does not know it yet. */
+  private phase: 'open' | 'spent' | 'closed' = 'open';
+  private credits = 0;
+  private pulling = false;
+  private insideNext = false;
+  /** Values that were pulled and not delivered yet. */
+  private tasks: T[] = [];
+  /** Size of the largest task that was seen in this slice. */
+  private largest = SMALL_TASK_BYTES;
+  private thrown: unknown;
+  private cancelYield: (() => void) | undefined;
+
+  /** `isOwn`: a built-in iterator of an array, set or map that no other code uses. */
+  constructor(iterator: Iterator<T>, sink: SourceSink<T>, env: EventLoop, stage?: Stage, isOwn = false) {
+    this.iterator = iterator;
+    this.sink = sink;
+    this.env = env;
+    this.stage = stage;
+    this.isOwn = isOwn;
+    this.turn = new TimeSlice(env);
+  }
+
+  request(count: number): void {
+    if (this.phase !== 'open') return;
+    this.credits += count;
+    if (!this.pulling && this.cancelYield === undefined) this.pullForOneSlice();
+  }
+
+  revokeCredits(): number {
+    const { credits } = this;
+    this.credits = 0;
+    return credits;
+  }
+
+  close(): void {
+    if (this.insideNext) this.deliver();
+    const { phase } = this;
+    this.phase = 'closed';
+    this.cancelYield?.();
+    this.cancelYield = undefined;
+    // A running generator refuses return(). `fill` calls it once next() has returned.
+    if (phase === 'open' && !this.insideNext) this.release();
+  }
+
+  isSpent(): boolean {
+    if (this.phase !== 'open') return this.phase === 'spent';
+    if (!this.isOwn || this.insideNext) return false;
+    const step = this.iterator.next();
+    // The step may have taken a value that will never run, so the source must not continue after this check.
+    this.phase = 'closed';
+    return step.done === true;
+  }
+
+  private pullForOneSlice(): void {
+    this.pulling = true;
+    // An array, set or map is never slow. If a stall of the machine ended the slice, a close that follows would cut it short.
+    this.turn.begin(this.isOwn ? this.credits : 0);
+    this.largest = SMALL_TASK_BYTES;
+    let stop: Stop = 'no credit';
+    while (this.phase === 'open' && this.credits > 0 && stop !== 'turn over') stop = this.pullArray();
+    this.pulling = false;
+    if (this.phase === 'open' && this.credits > 0) this.resumeLater();
+  }
+
+  private resumeLater(): void {
+    this.cancelYield = this.env.yieldToLoop(() => {
+      this.cancelYield = undefined;
+      this.pullForOneSlice();
+    });
+  }
+
+  /** Pulls one array of values and delivers it, followed by the end if the iterator has finished. */
+  private pullArray(): Stop {
+    const stop = this.fill();
+    if (stop === 'closed') return stop;
+    if (stop === 'finished' || stop === 'threw') this.phase = 'spent';
+    this.deliver();
+    if (this.phase === 'spent') {
+      this.phase = 'closed';
+      if (stop === 'threw') this.sink.fail(this.thrown);
+      else this.sink.end();
+    }
+    return stop;
+  }
+
+  private deliver(): void {
+    const { tasks } = this;
+    if (tasks.length === 0) return;
+    this.tasks = [];
+    this.credits -= tasks.length;
+    this.sink.next(tasks);
+  }
+
+  /** Pulls values in groups. After each it looks at the clock, and at the size of the last value. */
+  private fill(): Stop {
+    const { tasks, turn } = this;
+    this.insideNext = true;
+    try {
+      this.next ??= this.iterator.next;
+      while (tasks.length < this.credits) {
+        const count = Math.min(this.credits - tasks.length, turn.ahead);
+        const stop = this.pullGroup(this.next, count);
+        if (stop) return stop;
+        if (turn.count(count)) return 'turn over';
+        const bytes = estimateBytes(tasks.at(-1));
+        if (bytes <= this.largest) continue;
+        // The pool may want fewer such tasks than it has asked for.
+        this.largest = bytes;
+        return 'larger task';
+      }
+      return 'no credit';
+    } catch (error) {
+      return this.onThrow(error);
+    } finally {
+      this.insideNext = false;
+    }
+  }
+
+  private pullGroup(next: Iterator<T>['next'], count: number): Stop | undefined {
+    const { iterator, tasks } = this;
+    // An array, set or map changes none of its tasks.
+    const handovers = this.isOwn ? undefined : this.sink.handovers;
+    for (let left = count; left > 0; left--) {
+      const step = next.call(iterator);
+      if (this.phase !== 'open') {
+        // The iterator's own next() closed this source.
+        if (step.done) return 'closed';
+        this.dropped++;
+        this.stage?.drop?.([step.value]);
+        this.release();
+        return 'closed';
+      }
+      if (step.done) return 'finished';
+      const { value } = step;
+      // Only a step without a value can be invalid, so all others skip the check.
+      if (value === undefined) stepOf(step);
+      handovers?.handed(value);
+      tasks.push(value);
+    }
+    return undefined;
+  }
+
+  private onThrow(error: unknown): Stop {
+    if (this.phase !== 'open') {
+      reportReleaseError(this.stage, error);
+      return 'closed';
+    }
+    this.thrown = error;
+    return 'threw';
+  }
+
+  private release(): void {
+    try {
+      this.iterator.return?.();
+    } catch (error) {
+      reportReleaseError(this.stage, error);
+    }
+  }
 }

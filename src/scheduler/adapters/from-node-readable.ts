@@ -2,7 +2,7 @@ import type { OpenSource } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
 import type { InterruptibleIterator } from '../../base/interop/iterator-protocol.js';
 import { queueMicrotask } from '../../base/interop/real-timers.js';
-import { readOnce } from '../refuse-second-read.js';
+import { readOnce } from '../source-lifecycle.js';
 import { fromReading, type Reading } from './from-async-iterable.js';
 
 /** The part of a `Readable` that is used, from `node:stream` or the npm package `readable-stream`. */

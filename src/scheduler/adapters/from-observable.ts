@@ -1,7 +1,9 @@
-import type { InteropObservable, Observable } from 'rxjs';
-import type { OpenSource, Overflow } from '../../base/contract/source.js';
-import { openPushed } from '../open-push-source.js';
-import { toObservable } from '../to-rxjs-observable.js';
+import { type InteropObservable, Observable, type Subscriber } from 'rxjs';
+import type { OpenSource, Overflow, SourceSink } from '../../base/contract/source.js';
+import { isObservableLike, type ObservableReceiver, subscribeTo } from '../../base/interop/foreign-observable.js';
+import { setInlet } from '../../pipeline/subscriber-chain.js';
+import { OverflowBuffer, type Pusher } from '../overflow-buffer.js';
+import { reportReleaseError } from '../source-lifecycle.js';
 
 /**
  * Subscribes to an Observable at once and holds its values until there are credits for them.
@@ -17,4 +19,50 @@ export function fromObservable<T>(
 ): OpenSource<T> {
   const advice = 'begin the pipe with pullFrom(…) of an iterable, a stream or fromDemand(…), which can be paused';
   return (sink, { stage } = {}) => openPushed(sink, { overflow, advice, stage }, () => toObservable(observable));
+}
+
+/**
+ * Subscribes at once to the Observable that `make` returns, and buffers its values until there are credits. An error
+ * thrown by `make` counts as a failure of the scheduler.
+ */
+export function openPushed<T>(
+  sink: SourceSink<T>,
+  policy: Omit<Pusher, 'stop'>,
+  make: (gate: OverflowBuffer<T>) => Observable<T>,
+): OverflowBuffer<T> {
+  let subscriber: Subscriber<T> | undefined;
+  const stop = (): void => {
+    try {
+      subscriber?.unsubscribe();
+    } catch (error) {
+      reportReleaseError(policy.stage, error);
+    }
+  };
+  const gate = new OverflowBuffer(sink, { ...policy, stop });
+  sink.opening?.(gate);
+  // The wrapper sets `subscriber` before the first value, because the source may be stopped during the subscription.
+  const pushed$ = new Observable<T>((own) => {
+    subscriber = own;
+    setInlet(own, gate.inlet);
+    const made$ = make(gate);
+    if (!own.closed) gate.upstream.subscribe(made$, own);
+  });
+  pushed$.subscribe({
+    next: (value) => gate.push(value),
+    error: (error) => gate.fail(error),
+    complete: () => gate.end(),
+  });
+  gate.subscribed();
+  return gate;
+}
+
+/** Whether `value` is an Observable, of this RxJS or of any other library. */
+export const isAnyObservable = isObservableLike as (
+  value: object,
+) => value is Observable<unknown> | InteropObservable<unknown>;
+
+/** Converts any Observable to one of this RxJS. */
+export function toObservable<T>(value: Observable<T> | InteropObservable<T>): Observable<T> {
+  if (value instanceof Observable) return value;
+  return new Observable((subscriber) => subscribeTo(value, subscriber as ObservableReceiver));
 }

@@ -2,7 +2,7 @@ import type { ReadableStreamLike } from '../../base/contract/scheduler.js';
 import type { OpenSource } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
 import type { InterruptibleIterator } from '../../base/interop/iterator-protocol.js';
-import { readOnce } from '../refuse-second-read.js';
+import { readOnce } from '../source-lifecycle.js';
 import { fromReading, type Reading } from './from-async-iterable.js';
 
 type Reader<T> = ReturnType<ReadableStreamLike<T>['getReader']>;

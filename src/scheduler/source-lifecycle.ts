@@ -1,6 +1,46 @@
+import { config, throwError } from 'rxjs';
+import { warn } from '#platform';
 import type { MemberState } from '../base/contract/quorum.js';
-import type { OpenSource, Source } from '../base/contract/source.js';
+import type { OpenSource, Source, SourceSink, Stage } from '../base/contract/source.js';
+import { describeThrown } from '../base/errors/describe-thrown.js';
+import { SourceError } from '../base/errors/error-classes.js';
+import { isAbortError } from '../base/interop/abort-listeners.js';
 import type { InContext } from '../results/result-sink.js';
+
+/** A source that was never started. */
+export const EMPTY_SOURCE: Source = { request() {}, close() {}, dropped: 0 };
+
+/** Reports `error` to the sink and returns an empty source. */
+export function failedSource(sink: SourceSink<never>, error: unknown): Source {
+  sink.fail(error);
+  return EMPTY_SOURCE;
+}
+
+const taken = new WeakSet<object>();
+
+/**
+ * Opens an iterator or a stream. Throws a `SourceError` if it was opened before, because a second run would find it
+ * empty or share its values.
+ */
+export function readOnce<S>(reader: object, open: () => S): S {
+  if (taken.has(reader)) {
+    throw new SourceError('this scheduler can be read only once: pass a function that makes a new one');
+  }
+  const opened = open();
+  taken.add(reader);
+  return opened;
+}
+
+/**
+ * Passes on what a scheduler threw while it was released. If no consumer can receive it any more, it goes to
+ * `config.onUnhandledError` of RxJS, or becomes a warning. It must not end the process.
+ */
+export function reportReleaseError(stage: Stage | undefined, error: unknown): void {
+  // An `AbortError` is how a scheduler obeys its signal.
+  if (isAbortError(error) || stage?.releaseFailed?.(error)) return;
+  if (config.onUnhandledError) throwError(() => error).subscribe();
+  else warn(`a scheduler threw ${describeThrown(error)} while it was closed`);
+}
 
 /**
  * Calls a source in the async context in which it was opened, because credits and the end of a stream come from other
