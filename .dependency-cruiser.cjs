@@ -27,7 +27,7 @@ module.exports = {
     forbid('no-entry-point-imports', SRC, { path: '^src/[^/]+$' }),
     forbid('no-development-files', SRC, {
       path: '^(test|bench|examples|scripts|build|dist)/',
-      pathNot: '^dist/(threads-js|report)/',
+      pathNot: '^dist/report/',
     }),
     forbid('no-dev-dependencies', SRC, { path: 'node_modules/', dependencyTypesNot: ['npm', 'npm-peer'] }),
 
@@ -62,9 +62,13 @@ module.exports = {
     forbid('nats-is-optional', outside('^src/nats\\.ts$', folders('addons/(nats|command)')), {
       path: [folders('addons/nats'), '@nats-io/'],
     }),
-    forbid('threads-js-is-wrapped', outside('^src/threads\\.ts$', folders('platform/threads-js', 'addons/threads')), {
-      path: 'node_modules/threads/|^dist/threads-js/',
-    }),
+    forbid(
+      'threads-js-is-wrapped',
+      outside('^src/threads\\.ts$', folders('platform/(browser|node/threads-js)', 'addons/threads')),
+      {
+        path: 'node_modules/threads/',
+      },
+    ),
 
     // These keep Node out of browser bundles.
     forbid(

@@ -19,9 +19,8 @@ export const alias = [
   { find: /^#nats-client$/, replacement: at('src/addons/nats/client/installed-client.ts') },
   { find: /^#nats-jetstream$/, replacement: at('src/addons/nats/client/installed-jetstream.ts') },
   { find: /^#worker-platform$/, replacement: at('src/platform/node/node-worker.ts') },
-  // The build makes these files.
+  // The build makes this file.
   { find: /^#report-page$/, replacement: at('dist/report/page.js') },
-  { find: /^#threads-js\/(.+)$/, replacement: at('dist/threads-js/$1.js') },
 ];
 
 export default defineConfig({

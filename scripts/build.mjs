@@ -1,6 +1,6 @@
 // The build: `npm run build`. Each object below is a Rolldown configuration. See "The package" in docs/internals/decisions.md.
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, relative, resolve } from 'node:path';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { basename } from 'node:path';
 import { build } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 import { includeExamples, typesForImport } from './bundling/declarations.mjs';
@@ -50,38 +50,17 @@ if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ impo
 
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />';
 
-/** These go into the bundles below. They are not published, but tests that import the sources need them. */
-const PARTS = [
-  // The part of threads.js that is used, without what users would notice.
-  ...['spawn', 'expose'].map((name) => ({
-    ...COMMON,
-    input: `scripts/threads-js/${name}.mjs`,
-    resolve: {
-      alias: {
-        './implementation': resolve('scripts/threads-js/port-to-parent.mjs'),
-        debug: resolve('scripts/threads-js/no-debug-output.mjs'),
-        'is-observable': resolve('scripts/threads-js/no-observables.mjs'),
-      },
-    },
-    transform: {
-      // Removes every use of these globals: reading the environment, and listening for uncaught errors.
-      define: { process: 'undefined', self: 'undefined' },
-      inject: {
-        setTimeout: [resolve('scripts/threads-js/no-timers.mjs'), 'setTimeout'],
-        clearTimeout: [resolve('scripts/threads-js/no-timers.mjs'), 'clearTimeout'],
-      },
-    },
-    output: { ...READABLE, dir: 'dist/threads-js' },
-  })),
+/** The page of rearguard/report, in one piece: it needs no network. It goes into the bundles below. */
+const REPORT_PAGE = {
+  ...COMMON,
+  input: 'src/addons/monitor/report/page/page.mjs',
+  plugins: [pageAsText('src/addons/monitor/report/page/page.css')],
+  output: { dir: 'dist/report', format: 'iife', minify: true, comments: false },
+};
 
-  // The page of rearguard/report, in one piece: it needs no network.
-  {
-    ...COMMON,
-    input: 'src/addons/monitor/report/page/page.mjs',
-    plugins: [pageAsText('src/addons/monitor/report/page/page.css')],
-    output: { dir: 'dist/report', format: 'iife', minify: true, comments: false },
-  },
-];
+/** The files that require threads.js must remain CommonJS. Each is copied beside the ES module that imports it. */
+const REQUIRE_THREADS = './threads-js/require-threads.cjs';
+const REQUIRE_THREADS_WORKER = './threads-js/require-threads-worker.cjs';
 
 const PACKAGE = [
   // Node, Bun, Deno, and tools that bundle for them. It is one build, so what one entry point makes is known to the others.
@@ -95,7 +74,8 @@ const PACKAGE = [
       'peers/nats-jetstream': 'src/addons/nats/client/installed-jetstream.ts',
     },
     // `imports` in package.json leads bundlers to the optional packages, and Node to files that say what to install.
-    external: [...PACKAGES, ...Object.keys(imports)],
+    external: [...PACKAGES, ...Object.keys(imports), REQUIRE_THREADS],
+    makeAbsoluteExternalsRelative: false,
     output: { ...ESM, codeSplitting: MAIN_CHUNKS, postFooter: ({ name }) => (name === 'index' ? NAME_THE_WORKER : '') },
   },
 
@@ -104,7 +84,7 @@ const PACKAGE = [
   {
     ...NODE,
     input: sources(['worker']),
-    external: [...PACKAGES, './process/pool-pipe.js'],
+    external: [...PACKAGES, './process/pool-pipe.js', REQUIRE_THREADS_WORKER],
     makeAbsoluteExternalsRelative: false,
     output: ESM,
   },
@@ -150,9 +130,12 @@ const PACKAGE = [
 ];
 
 rmSync('dist', { recursive: true, force: true });
-const bundles = [];
-for (const stage of [PARTS, PACKAGE]) bundles.push(...(await Promise.all(stage.map((each) => build(each)))));
-// Not published. The package test checks this list for third-party code.
-const modules = bundles.flatMap(({ output }) => output).flatMap(({ moduleIds = [] }) => moduleIds);
-writeFileSync('dist/modules.txt', modules.map((id) => relative('.', id).replaceAll('\\', '/')).join('\n'));
-writeFileSync('dist/LICENSES.txt', `threads.js\n\n${readFileSync('node_modules/threads/LICENSE', 'utf8')}`);
+await build(REPORT_PAGE);
+await Promise.all(PACKAGE.map((each) => build(each)));
+for (const [file, folder] of [
+  [REQUIRE_THREADS, 'dist/node/chunks'],
+  [REQUIRE_THREADS_WORKER, 'dist/node'],
+]) {
+  // Without the declaration, TypeScript would follow the file to the types of threads.js, which include the DOM.
+  for (const name of [file, file.replace('.cjs', '.d.cts')]) cpSync(`src/platform/node/${name}`, `${folder}/${name}`);
+}

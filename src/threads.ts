@@ -1,6 +1,6 @@
 /**
  * The `Pool` of threads.js, for programs that use it already: it replaces dead workers, and settles every task.
- * It needs the package `threads`, and passes on `spawn`, `Worker`, `Thread` and the rest of it unchanged.
+ * It passes on `spawn`, `Worker`, `Thread` and the rest of threads.js unchanged.
  * Its import adds no listeners to `process`: those that threads.js adds for signals are removed.
  *
  * @module rearguard/threads

@@ -3,6 +3,7 @@ import type { Observer } from '../base/contract/pool-observer.js';
 import type { ResourceLimits } from '../base/contract/pool-options.js';
 import type { LeaseId, WorkerId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
+import type { Packed } from '../base/serialization/value-format.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import type { LeaseBlock, RunningLease } from '../base/wire/shared-lease-state.js';
 import type { SharedMemory } from '../base/wire/shared-memory.js';
@@ -43,7 +44,10 @@ export interface Killed {
 
 /** Events of a thread that its link handles. */
 export interface ThreadEvents {
-  message(data: unknown): void;
+  /** With `hasMore`, the frame has natives, and so has the next, which follows in this turn of the event loop. */
+  message(data: unknown, hasMore?: boolean): void;
+  /** A message of the thread could not be deserialized. */
+  unreadable(error: unknown): void;
   /** The thread had an uncaught error. It is ended if it survives that. `exit` follows. */
   error(error: unknown): void;
   /**
@@ -61,17 +65,19 @@ export interface RawThread {
   /** Ends the thread by force. `exit` follows. */
   terminate(): Promise<void>;
   keepProcessAlive(keepsProcessAlive: boolean): void;
-  /** Gets each message of the port first, and returns true if it was not a frame. Browsers send notices of the thread this way, and Node what a worker prints. */
+  /** Gets each frame first, and returns true if it was text that the worker has printed. */
   readonly hear?: ((message: unknown) => boolean) | undefined;
 }
 
 /** The end of one thread that was told to end and has not done so in time. */
 export interface ThreadEnding {
+  /** Must be called when the thread reports that only a native call keeps it alive. */
+  inNativeCall(): void;
   /**
-   * Ends the thread by force, unless it has closed its port: then a native call is under way, and ending the thread could abort the whole
+   * Ends the thread by force, unless a native call is under way: then ending the thread could abort the whole
    * process. `letGo` is called as soon as nobody has to wait for the thread any more.
    */
-  begin(thread: RawThread, port: Pick<LocalPort, 'isClosed'>, letGo: () => void): void;
+  begin(thread: RawThread, letGo: () => void): void;
   /** Must be called when the thread has ended. */
   over(): void;
 }
@@ -107,30 +113,11 @@ export interface WorkerLogs {
   takeOver(worker: WorkerId, streams: object): RawThread['hear'];
 }
 
-/** The link's end of the channel to a worker. */
-export interface LocalPort {
-  post(frame: unknown, transfer?: TransferList): void;
-  /** Delivers all frames that have arrived but were not delivered yet, in order. */
-  drain(): void;
-  keepProcessAlive(keepsProcessAlive: boolean): void;
-  close(): void;
-  /** Whether the thread has closed its end. Undefined in browsers, which do not tell. */
-  readonly isClosed?: boolean;
-}
-
-/** How one worker is started and reached. */
+/** Starts one worker process, which exchanges frames through pipes instead of threads.js. */
 export interface WorkerCarrier {
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread;
-  /**
-   * Opens the channel, before the thread starts. `remote` is the end that the thread gets. With `hasMore`, the frame has
-   * natives, and so has the next, which follows in this turn of the event loop.
-   */
-  openChannel(
-    receive: (frame: unknown, hasMore?: boolean) => void,
-    unreadable: (error: unknown) => void,
-  ): { readonly local: LocalPort; readonly remote: object };
-  /** The link's side of the file that stands for shared memory; undefined for threads. */
-  readonly leaseFile?: LinkLeaseFile;
+  /** The link's side of the file that stands for shared memory. */
+  readonly leaseFile: LinkLeaseFile;
 }
 
 /** Prepares one worker, which may run `places` tasks at the same time. */
@@ -148,15 +135,29 @@ export interface LinkLeaseFile extends SharedMemory {
 export type StopWork = () => () => readonly LeaseId[];
 
 /** The thread's end of the channel to the main thread. */
-export interface WorkerWire<Up> {
-  post(frame: Up, transfer?: TransferList): void;
-  close(): void;
-  /** Lets the thread end although the channel is open. Only in Node. */
-  unref?(): void;
+export interface WorkerWire {
+  post(frame: unknown, transfer?: TransferList): void;
+  /** Sets the receiver of all frames after the `StartFrame`. */
+  listen(receive: (frame: unknown) => void): void;
+  /** Lets the thread end after its last frame. If user code keeps it alive, it exits after a short time. */
+  leave(): void;
+  /** Does the same for a thread that was not stopped in order. Its exit code is that of a terminated thread. */
+  exit(): void;
   /** Adds the file that stands for shared memory to what the worker was told. Only in processes. */
   withLeaseFile?(welcome: WorkerInit): WorkerInit;
   /** Sets what is done before the thread closes itself or ends with an uncaught error. Only in browsers. */
   readonly beforeClose?: (stop: StopWork) => void;
+}
+
+/** The roles in which a thread can start. The `StartFrame` calls one method, which throws if the file does not offer that role. */
+export interface Control {
+  /**
+   * Starts the thread as a worker. Returns how large its old generation may grow, in MiB, which can be less than was
+   * asked for. Returns undefined if that is not wanted or not known.
+   */
+  connect(wire: WorkerWire, welcome: WorkerInit): number | undefined;
+  /** Starts the thread as a scheduler. */
+  schedule(wire: WorkerWire, data: Packed, checkClones: boolean | 'warn'): void;
 }
 
 /** Makes an observer that publishes the events of the pool with this name to the whole process. */

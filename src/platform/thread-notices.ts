@@ -16,13 +16,20 @@ export type Notice =
   | { readonly type: 'closed'; readonly running?: readonly LeaseId[] | undefined }
   /** The file has loaded and has something pending, but the loader has found no solver in it. */
   | { readonly type: 'no-solver'; readonly file: string }
-  /** A message of the control call. The main thread sends these too. */
-  | { readonly type: 'control'; readonly message: unknown };
+  /** The file has called `exposeSolver` or `exposeScheduler`, and waits for a `StartFrame`. */
+  | { readonly type: 'exposed' }
+  /** The thread has taken the role that the `StartFrame` asked for. For `heapLimitMb`, see `Control.connect`. */
+  | { readonly type: 'started'; readonly heapLimitMb?: number | undefined }
+  | { readonly type: 'start-failed'; readonly error: EncodedError }
+  /** The thread is ending, and only a native call keeps it alive. */
+  | { readonly type: 'in-native-call' };
 
 /** Wraps a notice under a key that messages of users do not have. */
 export interface Envelope {
   readonly rearguard: Notice;
 }
+
+export const EXPOSED: Envelope = { rearguard: { type: 'exposed' } };
 
 /** The notice in a message of a thread; undefined for any other message. */
 export function noticeOf(data: unknown): Notice | undefined {

@@ -39,6 +39,7 @@ interface Call {
 /** Calls the functions that an `init` message of threads.js has announced, as its `spawn` would. Unlike that, it keeps falsy values. */
 export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsWorker): ThreadsJsCalls {
   const calls = new Map<number, Call>();
+  // The ids are negative, because the pool's own calls use the same port, and threads.js counts those from 1.
   let lastUid = 0;
   /** The last call that has emitted although it was cancelled. */
   let runaway = { uid: 0, since: 0 };
@@ -47,7 +48,7 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
     (method?: string): ForeignCall =>
     (args, task) =>
       new Promise((resolve, reject) => {
-        const uid = ++lastUid;
+        const uid = --lastUid;
         calls.set(uid, { task: task as Running, resolve, reject });
         worker.post({ type: 'run', uid, method, args });
       });
@@ -77,7 +78,8 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
     main: exposed?.methods ? undefined : callOf(),
     named: new Map(exposed?.methods?.map((method) => [method, callOf(method)])),
     hear({ type, uid, resultType, payload, complete, error }, moved) {
-      if (typeof uid !== 'number' || (type !== 'running' && type !== 'result' && type !== 'error')) return false;
+      if (typeof uid !== 'number' || uid > 0 || (type !== 'running' && type !== 'result' && type !== 'error'))
+        return false;
       const call = calls.get(uid);
       const value = moved?.length ? withTransfer(payload, moved) : payload;
       if (!call) drop(uid);

@@ -12,9 +12,14 @@ export interface ThreadsJsMessage {
   readonly error?: unknown;
 }
 
-/** Whether a message says that the worker has called `expose`. */
-export const isExposeMessage = (data: unknown): boolean =>
-  (data as ThreadsJsMessage | undefined)?.type === 'init' && (data as ThreadsJsMessage).exposed !== undefined;
+const exposedIn = (data: unknown): ThreadsJsMessage['exposed'] =>
+  (data as ThreadsJsMessage | undefined)?.type === 'init' ? (data as ThreadsJsMessage).exposed : undefined;
+
+/** Whether a message says that rearguard has called `expose` in the worker. */
+export const isOwnExposeMessage = (data: unknown): boolean => exposedIn(data)?.methods?.[0] === 'rearguardSend';
+
+/** Whether a message says that the application has called `expose` in the worker. */
+export const isExposeMessage = (data: unknown): boolean => exposedIn(data) !== undefined && !isOwnExposeMessage(data);
 
 /** Marks an error that threads.js has serialized. */
 export const MARKER = '$$error';

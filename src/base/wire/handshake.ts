@@ -39,13 +39,7 @@ export interface WorkerInit extends CloneRules {
 /** Code of the error that a worker dies of if it gets a message that it cannot read. */
 export const UNREADABLE_FRAME = 'ERR_UNREADABLE_FRAME';
 
-/** The control module that a thread exposes through threads.js. The main thread calls one of its methods, once. The method throws if the file has not exposed that role. */
-export interface Control {
-  /**
-   * Starts the thread as a worker, with the solver given to `exposeSolver`. Returns how large its old generation may grow, in MiB, which can be less than was asked for. Undefined if
-   * it is not wanted, or the platform does not say it.
-   */
-  connect(port: unknown, welcome: WorkerInit): number | undefined;
-  /** Starts the thread as a scheduler, with the function given to `exposeScheduler`. */
-  schedule(port: unknown, data: Packed, checkClones: boolean | 'warn'): void;
-}
+/** The first frame to a thread or process. It starts it as a worker or as a scheduler. */
+export type StartFrame =
+  | { readonly type: 'connect'; readonly welcome: WorkerInit }
+  | { readonly type: 'schedule'; readonly data: Packed; readonly checkClones: boolean | 'warn' };

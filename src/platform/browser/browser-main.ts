@@ -1,3 +1,5 @@
+// @ts-expect-error: threads.js has types only for `require`.
+import { registerSerializer, spawn, Thread, Transfer } from 'threads';
 import type { LeaseId } from '../../base/contract/task.js';
 import { clearTimeout, setTimeout, unfaked } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
@@ -14,17 +16,10 @@ import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.j
 import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
-import type {
-  LocalPort,
-  OpenChannels,
-  RawThread,
-  Signals,
-  ThreadEvents,
-  ThreadOptions,
-  WorkerSource,
-} from '../platform-types.js';
+import type { OpenChannels, RawThread, Signals, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { postWithTransfer } from '../post-with-transfer.js';
 import { type Notice, noticeOf, POOL_HELLO } from '../thread-notices.js';
+import { bypassSerializers, type Threads } from '../threads-js/threads-api.js';
 import { warnOnce } from './console-warnings.js';
 
 interface ErrorEvent {
@@ -38,12 +33,6 @@ interface BrowserWorker {
   postMessage(data: unknown, transfer?: readonly unknown[]): void;
   addEventListener(type: string, listener: (event: ErrorEvent) => void, options: { signal: AbortSignal }): void;
   terminate(): void;
-}
-interface BrowserPort {
-  onmessage: ((event: { data: unknown }) => void) | null;
-  onmessageerror: ((event: unknown) => void) | null;
-  postMessage(data: unknown, transfer?: readonly unknown[]): void;
-  close(): void;
 }
 declare const navigator: {
   readonly hardwareConcurrency?: number;
@@ -150,12 +139,12 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     events.error(error);
     void terminate();
   };
-  const handleNotice = (notice: Exclude<Notice, { type: 'control' }>): void => {
+  const handleNotice = (notice: Notice): void => {
     if (notice.type === 'alive') {
       if (!isEnding) navigator.locks?.request(notice.lock, { signal: lockRequest.signal }, gone).catch(() => undefined);
       return;
     }
-    if (notice.type === 'no-solver') return;
+    if (notice.type !== 'died' && notice.type !== 'closed') return;
     // The worker has sent this after everything else.
     if (notice.type === 'died') events.error(decodeError(notice.error));
     over(notice.running);
@@ -163,15 +152,18 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
   worker.addEventListener(
     'message',
     ({ data }) => {
+      messages++;
       const notice = noticeOf(data);
       // Any notice answers the hail. A worker of threads.js sends none.
       if (notice || isExposeMessage(data)) clearTimeout(hailTimer);
-      if (notice && notice.type !== 'control') handleNotice(notice);
+      if (notice && notice.type !== 'exposed') handleNotice(notice);
       else events.message(data);
     },
     { signal },
   );
-  worker.addEventListener('messageerror', () => fail(new Error('a message could not be read')), { signal });
+  worker.addEventListener('messageerror', () => events.unreadable(new Error('a message could not be read')), {
+    signal,
+  });
   worker.addEventListener(
     'error',
     (event) => {
@@ -181,35 +173,23 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     { signal },
   );
   return {
-    post: (data, transfer) => worker.postMessage(data, transfer ?? []),
+    post: (data, transfer) => postWithTransfer(worker, data, transfer, warnOnce),
     terminate,
     keepProcessAlive: () => undefined,
-    hear(message) {
-      messages++;
-      const notice = noticeOf(message);
-      if (notice && notice.type !== 'control') handleNotice(notice);
-      return notice !== undefined;
-    },
   };
 }
 
-export function openChannel(
-  receive: (frame: unknown) => void,
-  unreadable: (error: unknown) => void,
-): { local: LocalPort; remote: object } {
-  const { port1, port2 } = new MessageChannel() as unknown as { port1: BrowserPort; port2: BrowserPort };
-  port1.onmessage = (event) => receive(event.data);
-  port1.onmessageerror = () => unreadable(new Error('a frame could not be read'));
-  return {
-    remote: port2,
-    local: {
-      post: (frame, transfer) => postWithTransfer(port1, frame, transfer, warnOnce),
-      drain: () => undefined,
-      keepProcessAlive: () => undefined,
-      close: () => port1.close(),
-    },
-  };
-}
+let threads: Threads | undefined;
+
+/** Returns threads.js. */
+export const loadThreads = (): Threads =>
+  (threads ??= bypassSerializers<Threads>({ registerSerializer, spawn, Thread, Transfer }));
+
+/** Changes nothing: browsers deliver each message in a task of its own. */
+export const paceMessages = (events: ThreadEvents): ThreadEvents => events;
+
+/** Does nothing: in browsers, large buffers are cloned with their frame. */
+export const copyLargeBuffers = (_frame: unknown): undefined => undefined;
 
 function checkedWorker(worker: unknown): BrowserWorker {
   if (typeof (worker as BrowserWorker | undefined)?.postMessage === 'function') return worker as BrowserWorker;

@@ -1,18 +1,19 @@
+// @ts-expect-error: threads.js has types only for `require`.
+import { expose as exposeModule, registerSerializer, Transfer } from 'threads/worker';
 import { encodeError } from '../../base/wire/encode-error.js';
-import { type Control, UNREADABLE_FRAME } from '../../base/wire/handshake.js';
+import { UNREADABLE_FRAME } from '../../base/wire/handshake.js';
 import type { MemoryUse } from '../../base/wire/worker-frames.js';
+import { acceptStart } from '../accept-start.js';
 import type { captureOutput as captureOutputInNode } from '../node/logs/capture-output.js';
-import type { StopWork, WorkerWire } from '../platform-types.js';
+import type { Control, StopWork } from '../platform-types.js';
 import { postWithTransfer } from '../post-with-transfer.js';
-import { type Envelope, isPoolHello, type Notice } from '../thread-notices.js';
-import { exposeControl } from '../threads-js/expose-control.js';
+import { isPoolHello, type Notice } from '../thread-notices.js';
+import { exposeThread } from '../threads-js/expose-thread.js';
 import { warnOnce } from './console-warnings.js';
 
 interface BrowserPort {
   onmessage: ((event: { data: unknown }) => void) | null;
-  onmessageerror: (() => void) | null;
   postMessage(data: unknown, transfer?: readonly unknown[]): void;
-  close(): void;
 }
 interface FailureEvent {
   readonly error?: unknown;
@@ -24,7 +25,7 @@ interface FailureEvent {
 
 declare const self: {
   close(): void;
-  postMessage(data: Envelope): void;
+  postMessage(data: unknown): void;
   readonly location: { readonly href: string };
   addEventListener(type: string, listener: (event: FailureEvent) => void): void;
   removeEventListener(type: string, listener: (event: FailureEvent) => void): void;
@@ -80,16 +81,13 @@ function openWakePort(): BrowserPort {
 }
 
 const notify = (rearguard: Notice): void => self.postMessage({ rearguard });
-/** The port of the frames, once this thread has it. The last notice uses it too, because only the same port keeps the order. */
-let framePort: Pick<BrowserPort, 'postMessage'> | undefined;
 let stopWork: StopWork | undefined;
 /** The native function, which sends no notice. */
 let close = (): void => self.close();
 
 /** Closes this thread and says so, because browsers do not report it. Answers that are ready are sent before. */
 function end(notice: Notice & { type: 'closed' | 'died' }, finish = stopWork?.()): void {
-  const rearguard = { ...notice, running: finish?.() };
-  (framePort ?? self).postMessage({ rearguard });
+  notify({ ...notice, running: finish?.() });
   close();
 }
 /** A browser would let this thread go on, in a state that nobody expects. */
@@ -110,13 +108,26 @@ export function expose(control: Control): void {
     event.preventDefault();
     die(event.reason);
   });
-  // The thread gets work only once its end can be noticed.
-  holdLock(() =>
-    exposeControl(control, {
-      post: (data) => self.postMessage(data),
-      listen: (receive) => self.addEventListener('message', ({ data }) => receive(data)),
-    }),
+  // An unreadable frame can never be answered, so the worker fails instead of leaving its task waiting.
+  self.addEventListener('messageerror', () =>
+    die(Object.assign(new Error('a message cannot be read'), { code: UNREADABLE_FRAME })),
   );
+  notify({ type: 'exposed' });
+  // The thread gets work only once its end can be noticed.
+  holdLock(() => connect(control));
+}
+
+function connect(control: Control): void {
+  const leave = (): void => end({ type: 'closed' });
+  const receive = acceptStart(control, {
+    post: (frame, transfer) => postWithTransfer(port, frame, transfer, warnOnce),
+    leave,
+    exit: leave,
+    beforeClose(stop) {
+      stopWork = stop;
+    },
+  });
+  const port = exposeThread({ expose: exposeModule, registerSerializer, Transfer }, self, receive);
 }
 
 /** Holds a lock for the life of the thread. The browser releases it however the thread ends, and the main thread, which waits for it, then notices the end. */
@@ -130,31 +141,6 @@ function holdLock(then: () => void): void {
   // If locks are not available, only `close` reports the end.
   if (navigator.locks) navigator.locks.request(lock, hold).catch(then);
   else then();
-}
-
-export function listen<Down, Up>(port: unknown, receive: (frame: Down) => void): WorkerWire<Up> {
-  const own = port as BrowserPort;
-  framePort = own;
-  own.onmessage = (event) => receive(event.data as Down);
-  // An unreadable frame can never be answered, so the worker fails instead of leaving its task waiting.
-  own.onmessageerror = () => die(Object.assign(new Error('a message cannot be read'), { code: UNREADABLE_FRAME }));
-  return {
-    post: (frame, transfer) => postWithTransfer(own, frame, transfer, warnOnce),
-    close: () => own.close(),
-    beforeClose: (stop) => {
-      stopWork = stop;
-    },
-  };
-}
-
-/** Closes the thread after the last frame. */
-export function leave(_wire: Pick<WorkerWire<never>, 'close'>): void {
-  end({ type: 'closed' });
-}
-
-/** Ends the thread after the current synchronous code. */
-export function exit(_wire: Pick<WorkerWire<never>, 'close'>): void {
-  end({ type: 'closed' });
 }
 
 export const now = (): number => performance.now();

@@ -54,11 +54,15 @@ export class NodeLingeringThreads implements LingeringThreads {
 
   endingOf(worker: WorkerId): ThreadEnding {
     let timers: Subscription | undefined;
+    let isInNativeCall = false;
     return {
-      begin: (thread, { isClosed }, letGo) => {
+      inNativeCall() {
+        isInNativeCall = true;
+      },
+      begin: (thread, letGo) => {
         const { timeout, clock } = this.config;
         const force = (): void => void thread.terminate();
-        if (timeout === 0 || !isClosed) force();
+        if (timeout === 0 || !isInNativeCall) force();
         if (timeout === 0 || timers) return;
         const own = clock.schedule(force, timeout);
         timers = own;
@@ -70,7 +74,7 @@ export class NodeLingeringThreads implements LingeringThreads {
           thread.keepProcessAlive(true);
           letGo();
         };
-        if (isClosed) release();
+        if (isInNativeCall) release();
         else own.add(clock.schedule(release, FORCE_MS));
       },
       over: () => {

@@ -49,9 +49,9 @@ export { signals } from './signals/process-signals.js';
 export { noticeWorkers } from './start/notice-workers.js';
 export { noteOrigin } from './start/surroundings.js';
 export { whyUnsupported } from './unsupported-options.js';
-export { openChannel } from './worker-channel.js';
 export { carriers } from './worker-isolation.js';
-export { startThread } from './worker-threads.js';
+export { copyLargeBuffers, paceMessages } from './worker-messages.js';
+export { loadThreads, startThread } from './worker-threads.js';
 
 /** Publishes the events of a pool on `node:diagnostics_channel`. */
 export const channels: OpenChannels | undefined = openChannels;

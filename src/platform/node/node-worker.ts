@@ -11,18 +11,22 @@ import {
   threadId,
 } from 'node:worker_threads';
 import { encodeError } from '../../base/wire/encode-error.js';
-import { type Control, UNREADABLE_FRAME } from '../../base/wire/handshake.js';
+import { UNREADABLE_FRAME } from '../../base/wire/handshake.js';
 import type { MemoryUse } from '../../base/wire/worker-frames.js';
-import type { WorkerWire } from '../platform-types.js';
+import { acceptStart } from '../accept-start.js';
+import type { Control, WorkerWire } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
-import { exposeControl, type ParentPort } from '../threads-js/expose-control.js';
+import { type Envelope, EXPOSED } from '../thread-notices.js';
+import { exposeThread } from '../threads-js/expose-thread.js';
+import type { ThreadsWorker } from '../threads-js/threads-api.js';
 import { afterMessages } from './after-messages.js';
 import { currentLoader } from './loader/loader-mark.js';
 import { removeThreadsJsListeners } from './loader/threads-js-listeners.js';
 import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
 import { workerProcess } from './process/pipe-descriptors.js';
-import type { PoolPipe } from './process/pool-pipe.js';
 import { warnOnce } from './process-warnings.js';
+import { loadIsolated } from './threads-js/load-isolated.js';
+import requireThreadsWorker from './threads-js/require-threads-worker.cjs';
 
 /** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
 export const mayBePoolThread = (): boolean =>
@@ -87,29 +91,48 @@ const { nextTick } = process;
 /** Runs `work` when no microtask is left. */
 export const afterMicrotasks = (work: () => void): void => void Promise.resolve().then(() => nextTick(work));
 
-/** The pipes to the pool, if this is a worker process. */
-let pipe: PoolPipe | undefined;
-
-/** Exposes the control module of this thread. From then on, the main thread learns of each uncaught error. */
-export function expose(control: Control): void {
+/** Connects this thread or process to its pool. From then on, the pool learns of each uncaught error. */
+export function expose(roles: Control): void {
   removeThreadsJsListeners();
-  if (isMainThread) return void exposeInProcess(control);
-  const port = parentPort as MessagePort;
-  const parent: ParentPort = {
-    post: (data) => port.postMessage(data),
-    listen: (receive) => void port.on('message', receive),
+  const control: Control = { connect: markingStart(roles.connect), schedule: markingStart(roles.schedule) };
+  if (isMainThread) void exposeInProcess(control);
+  else exposeInThread(control, parentPort as MessagePort);
+}
+
+const markingStart =
+  <A extends unknown[], R>(start: (...args: A) => R) =>
+  (...args: A): R => {
+    Reflect.set(process, HAS_BEGUN, true);
+    return start(...args);
   };
-  reportFatalErrors(parent);
-  exposeControl(control, parent);
+
+function exposeInThread(control: Control, parent: MessagePort): void {
+  reportFatalErrors((notice) => parent.postMessage(notice));
+  parent.on('messageerror', throwUnreadable);
+  parent.postMessage(EXPOSED);
+  const post: WorkerWire['post'] = (frame, transfer) => postWithTransfer(port, frame, transfer, warnOnce);
+  const receive = acceptStart(control, {
+    post,
+    leave: () => endWithoutNativeCalls(parent, post, 0),
+    exit: () => endWithoutNativeCalls(parent, post, 1),
+  });
+  const threads = loadIsolated(requireThreadsWorker, ['worker/index.js']) as ThreadsWorker;
+  const port = exposeThread(threads, parent as TransferPort, receive);
 }
 
 /** Threads do not load what only a process needs. */
 async function exposeInProcess(control: Control): Promise<void> {
-  const { endReportsAtLoad, PoolPipe } = await import('./process/pool-pipe.js');
-  pipe = new PoolPipe(throwUnreadable);
+  const { endReportsAtLoad, readFromPool, withLeaseFile, writeToPool: post } = await import('./process/pool-pipe.js');
+  const receive = acceptStart(control, {
+    post,
+    withLeaseFile,
+    leave: () => endWithoutNativeCalls(pipe, post, 0),
+    exit: () => endWithoutNativeCalls(pipe, post, 1),
+  });
+  const pipe = readFromPool(receive, throwUnreadable);
   endReportsAtLoad();
-  reportFatalErrors(pipe);
-  exposeControl(control, pipe);
+  reportFatalErrors(post);
+  post(EXPOSED);
 }
 
 function hasCauseCycle(thrown: unknown): boolean {
@@ -125,7 +148,7 @@ function hasCauseCycle(thrown: unknown): boolean {
  * Sends the error that ends this thread to the main thread. Node sends only a copy: a `DOMException` arrives as `{}`, and
  * a rejection without an error is reduced to a short text. The behaviour of Node does not change.
  */
-function reportFatalErrors(parent: ParentPort): void {
+function reportFatalErrors(post: (notice: Envelope) => void): void {
   let rejected: unknown;
   // A listener would mark the rejection as handled, so `emit` is wrapped instead.
   const { emit } = process;
@@ -138,7 +161,7 @@ function reportFatalErrors(parent: ParentPort): void {
     const thrown = isWrapped ? rejected : error;
     // Node does not get over sending an error with a cycle, and the thread would never end. A process would print its error, which the pool reports.
     const isFatal = process.listenerCount('uncaughtException') === 0 && (isMainThread || hasCauseCycle(thrown));
-    parent.post({ rearguard: { type: 'died', error: encodeError(thrown), isFatal } });
+    post({ rearguard: { type: 'died', error: encodeError(thrown), isFatal } });
     if (isFatal) process.exit(1);
   });
 }
@@ -148,49 +171,24 @@ function throwUnreadable(cause: unknown): never {
   throw Object.assign(new Error('a message cannot be read', { cause }), { code: UNREADABLE_FRAME });
 }
 
-export function listen<Down, Up>(port: unknown, receive: (frame: Down) => void): WorkerWire<Up> {
-  Reflect.set(process, HAS_BEGUN, true);
-  if (pipe) return pipe.open(receive as (frame: unknown) => void);
-  const own = port as MessagePort;
-  own.on('message', receive);
-  own.on('messageerror', throwUnreadable);
-  return {
-    post: (frame, transfer) => postWithTransfer(own as TransferPort, frame, transfer, warnOnce),
-    close: () => own.close(),
-    unref: () => own.unref(),
-  };
-}
-
 export { captureOutput } from './logs/capture-output.js';
 
 /** Time between two looks at what keeps a thread alive, in ms. */
 const LOOK_MS = 20;
 
-type Wire = Pick<WorkerWire<never>, 'close' | 'unref'>;
-
-/** Lets the thread, including native add-ons, end by itself. If user code keeps it alive, it exits after a short time. */
-export const leave = (wire: Wire): void => endWithoutNativeCalls(wire, 0);
-
-/** Does the same when a thread was not told to stop in order. The exit code is that of a terminated thread. It never ends the process. */
-export const exit = (wire: Wire): void => endWithoutNativeCalls(wire, 1);
-
 /**
  * Ends this thread, but not during a native call, because that would abort the whole process with many add-ons.
  *
  * Node lists the timers and connections that keep a thread alive, but no native calls. So a thread that lives without any of the first is in the
- * middle of a native call. It closes its port, by which the pool knows that it need not wait. A process can simply exit.
+ * middle of a native call. It reports that, so that the pool need not wait. A process can simply exit.
  */
-function endWithoutNativeCalls(wire: Wire, exitCode: number): void {
-  if (isMainThread && !pipe) return wire.close();
+function endWithoutNativeCalls(input: { unref(): void }, post: (notice: Envelope) => void, exitCode: number): void {
   const { bun, deno } = process.versions;
-  const isNode = !bun && !deno;
-  // To close a port makes Node compile the code for its event, which delays the end of the thread.
-  // In Deno, `parentPort` has no close().
-  for (const port of [parentPort, wire]) port?.[isNode ? 'unref' : 'close']?.();
+  input.unref();
   process.exitCode = exitCode;
   // The timer does not keep the thread alive, so it fires only if something else does.
   setInterval(() => {
-    if (isMainThread || !isNode || process.getActiveResourcesInfo().length > 0) process.exit();
-    wire.close();
+    if (isMainThread || bun || deno || process.getActiveResourcesInfo().length > 0) process.exit();
+    post({ rearguard: { type: 'in-native-call' } });
   }, LOOK_MS).unref();
 }

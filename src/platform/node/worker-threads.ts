@@ -1,11 +1,13 @@
-import { getEnvironmentData, setEnvironmentData, type TransferListItem, Worker } from 'node:worker_threads';
+import { getEnvironmentData, setEnvironmentData, Worker } from 'node:worker_threads';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { clearTimeout, setTimeout } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
 import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
+import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { noticeOf } from '../thread-notices.js';
+import { bypassSerializers, type Threads } from '../threads-js/threads-api.js';
 import { compiledFile } from './compiled-file.js';
 import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
@@ -16,6 +18,14 @@ import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
 import { refuseEndlessNesting } from './start/endless-nesting.js';
 import { newThread } from './start/new-thread.js';
+import { loadIsolated } from './threads-js/load-isolated.js';
+import requireThreads from './threads-js/require-threads.cjs';
+
+let threads: Threads | undefined;
+
+/** Returns threads.js. It is loaded when the first thread starts. */
+export const loadThreads = (): Threads =>
+  (threads ??= bypassSerializers(loadIsolated(requireThreads, ['master/index.js', 'worker/index.js']) as Threads));
 
 export function startThread(source: WorkerSource, given: ThreadOptions, events: ThreadEvents): RawThread {
   const options: ThreadOptions = Object.setPrototypeOf({ ...given }, null);
@@ -46,7 +56,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
     else if (!(isExposeMessage(data) && source.kind === 'url' && isOwnFile(compiledFile(source.url))))
       events.message(data);
   });
-  worker.on('messageerror', (error) => events.error(error));
+  worker.on('messageerror', events.unreadable);
   worker.on('error', (error: NodeJS.ErrnoException | undefined) => {
     if (error?.code === 'ERR_WORKER_OUT_OF_MEMORY') reported = undefined;
     emitted = { error };
@@ -67,7 +77,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
     events.exit(code);
   });
   return {
-    post: (data, transfer) => worker.postMessage(data, transfer as TransferListItem[] | undefined),
+    post: (data, transfer) => postWithTransfer(worker as TransferPort, data, transfer, warnOnce),
     terminate: async () => {
       const stuck = setTimeout(() => warnOnce('REARGUARD_STUCK', () => STUCK), STUCK_MS).unref();
       await worker.terminate();

@@ -1,5 +1,5 @@
 import { expose, mayBePoolThread, whenStartedByPool } from '#worker-platform';
-import type { Control } from '../../base/wire/handshake.js';
+import type { Control } from '../../platform/platform-types.js';
 import { isCalledByEntry } from './called-by-entry-file.js';
 
 /** The function that a file calls to take each role. */
@@ -55,8 +55,8 @@ function exposeControl(): void {
   if (isExposed) return;
   isExposed = true;
   expose({
-    connect: (port, welcome) => requireRole('connect')(port, welcome),
-    schedule: (port, data, checkClones) => requireRole('schedule')(port, data, checkClones),
+    connect: (wire, welcome) => requireRole('connect')(wire, welcome),
+    schedule: (wire, data, checkClones) => requireRole('schedule')(wire, data, checkClones),
   });
 }
 

@@ -1,9 +1,10 @@
-import { exit, later, leave, listen, now } from '#worker-platform';
+import { later, now } from '#worker-platform';
 import type { MakeTasks, SchedulerModule } from '../../base/contract/thread-scheduler.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
 import { unpack } from '../../base/serialization/pack-values.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import type { SchedulerDownFrame } from '../../base/wire/scheduler-frames.js';
+import type { WorkerWire } from '../../platform/platform-types.js';
 import { serializerOf } from '../call-hook.js';
 import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
 import { checkHooks } from './check-hooks.js';
@@ -50,25 +51,25 @@ export function exposeScheduler<T, D = unknown>(
   requireFunction('exposeScheduler', tasks);
   checkHooks(options, ['serializer']);
   const module = { tasks, serializer: serializerOf(options) };
-  exposeRole('schedule', (port, data, checks) => begin(module, port, unpack(data), checks), exposeScheduler);
+  exposeRole('schedule', (wire, data, checks) => begin(module, wire, unpack(data), checks), exposeScheduler);
   return module;
 }
 
 function begin(
   { tasks, serializer }: SchedulerModule<unknown, never>,
-  port: unknown,
+  wire: WorkerWire,
   data: unknown,
   checkClones: boolean | 'warn',
 ): void {
-  const wire = listen<SchedulerDownFrame, unknown>(port, (frame) => runtime.receive(frame));
+  wire.listen((frame) => runtime.receive(frame as SchedulerDownFrame));
   const runtime = new SchedulerRuntime(tasks, data, {
     post: wire.post,
     checkClones: checkClones === 'warn' ? forwardedWarning(wire.post) : checkClones,
     serializer,
     now,
     later,
-    leave: () => leave(wire),
-    exit: () => exit(wire),
+    leave: wire.leave,
+    exit: wire.exit,
   });
   runtime.start();
 }

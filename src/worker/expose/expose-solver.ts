@@ -3,11 +3,8 @@ import {
   captureOutput,
   clockOrigin,
   compileRecord,
-  exit,
   heapLimitMb,
   later,
-  leave,
-  listen,
   memory,
   now,
 } from '#worker-platform';
@@ -18,6 +15,7 @@ import { ReaderCache } from '../../base/serialization/reader-cache.js';
 import type { Packed } from '../../base/serialization/value-format.js';
 import { unpackDown } from '../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../base/wire/handshake.js';
+import type { WorkerWire } from '../../platform/platform-types.js';
 import { MicrotaskGate } from '../microtask-gate.js';
 import { SolverRuntime } from '../solver-runtime.js';
 import { checkHooks } from './check-hooks.js';
@@ -64,14 +62,14 @@ export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}):
 
 /** Offers a module to the pool that started this thread. `call` is the public function that the worker file called. */
 export function exposeModule(module: SolverModule<unknown, unknown>, call: unknown): void {
-  exposeRole('connect', (port, welcome) => begin(module, port, welcome), call);
+  exposeRole('connect', (wire, welcome) => begin(module, wire, welcome), call);
 }
 
-function begin(module: SolverModule<unknown, unknown>, port: unknown, sent: WorkerInit): number | undefined {
+function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: WorkerInit): number | undefined {
   if (sent.spread && !module.isForeign)
     throw new TypeError('spread must be left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   const cache = new ReaderCache(compileRecord);
-  const wire = listen<unknown, unknown>(port, (message) => runtime.receive(unpackDown(message, cache)));
+  wire.listen((message) => runtime.receive(unpackDown(message, cache)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
   if (sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
   const captured = captureOutput?.(module, welcome.logs, wire.post);
@@ -83,8 +81,8 @@ function begin(module: SolverModule<unknown, unknown>, port: unknown, sent: Work
     now,
     memory,
     later,
-    leave: () => leave(wire),
-    exit: () => exit(wire),
+    leave: wire.leave,
+    exit: wire.exit,
   });
   wire.beforeClose?.(() => runtime.close());
   runtime.start();

@@ -109,23 +109,28 @@ describe('the package', () => {
       /^dist\/(node|browser)\/.*\.js$/,
       /^dist\/commonjs\/.*\.cjs$/,
       /^dist\/types\/.*\.d\.c?ts$/,
-      /^dist\/LICENSES\.txt$/,
+      /^dist\/node\/.*\/require-threads(-worker)?\.(cjs|d\.cts)$/,
       /^worker\/package\.json$/,
     ];
     expect(packed.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);
   });
 
-  test('bundles no third-party code except threads.js, and has its licence', () => {
-    const modules = readFileSync(join(ROOT, 'dist/modules.txt'), 'utf8');
-    const packages = modules.match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+/g);
+  test('bundles no third-party code', () => {
+    // The build writes the path of each module above its code.
+    const modules = packed
+      .filter((path) => /\.c?js$/.test(path))
+      .flatMap((path) => readInstalled(path).match(/(?<=^\/\/ )\S+$/gm) ?? []);
     expect(modules).toContain('src/base/errors/error-classes.ts');
-    expect([...new Set(packages)]).toEqual(['threads']);
-    expect(readInstalled('dist/LICENSES.txt')).toMatch(/^threads\.js\n.*Permission is hereby granted/s);
+    expect(modules.filter((path) => path.includes('node_modules'))).toEqual([]);
   });
 
   test('imports all of its dependencies, and no undeclared package or private module', () => {
     const { dependencies, peerDependencies, imports } = JSON.parse(readInstalled('package.json'));
-    const declared = [...Object.keys({ ...dependencies, ...peerDependencies, ...imports }), 'threads/observable'];
+    const declared = [
+      ...Object.keys({ ...dependencies, ...peerDependencies, ...imports }),
+      'threads/observable',
+      'threads/worker',
+    ];
     const imported = packed
       .filter((path) => /\.c?[jt]s$/.test(path))
       .flatMap((path) => ts.preProcessFile(readInstalled(path), true, true).importedFiles)

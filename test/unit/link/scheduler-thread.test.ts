@@ -2,8 +2,11 @@ import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { unpack } from '../../../src/base/serialization/pack-values.js';
 import type { Packed } from '../../../src/base/serialization/value-format.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
+import type { StartFrame } from '../../../src/base/wire/handshake.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
 import type { ThreadEvents } from '../../../src/platform/platform-types.js';
+import type { Notice } from '../../../src/platform/thread-notices.js';
 import type { SchedulerThread } from '../../../src/workers/link/scheduler-link.js';
 import { schedulerThread } from '../../../src/workers/link/thread/scheduler-thread.js';
 
@@ -45,40 +48,30 @@ class FakeThread {
   }
 }
 
-vi.mock('../../../src/platform/threads-js/spawn-control.js', () => ({
-  moved: (port: object) => port,
-  spawnControl: () => ({
-    control: Promise.resolve({
-      async schedule(_port: unknown, data: unknown) {
-        if (fake.current?.refusal) throw fake.current.refusal;
-        if (fake.current) fake.current.data = data;
+vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
+  startThreadsJs: (_source: unknown, _options: unknown, events: ThreadEvents) => {
+    const current = fake.current as FakeThread;
+    const notify = (rearguard: Notice): void => queueMicrotask(() => events.message({ rearguard }));
+    current.events = events;
+    current.receive = events.message;
+    notify({ type: 'exposed' });
+    return {
+      post(frame: SchedulerDownFrame | Extract<StartFrame, { type: 'schedule' }>) {
+        if (frame.type !== 'schedule') return void current.posted.push(frame);
+        current.data = frame.data;
+        notify(current.refusal ? { type: 'start-failed', error: encodeError(current.refusal) } : { type: 'started' });
       },
-    }),
-  }),
+      keepProcessAlive: () => undefined,
+      terminate: async () => void current.terminations++,
+    };
+  },
 }));
 
 vi.mock('#platform', () => ({
   debugging: undefined,
   warn: (message: string) => fake.warnings.push(message),
   afterThreadPoolWork: (then: () => void) => then(),
-  startThread: (_source: unknown, _options: unknown, events: ThreadEvents) => {
-    const { current } = fake;
-    if (current) current.events = events;
-    return {
-      post: () => undefined,
-      keepProcessAlive: () => undefined,
-      terminate: async () => {
-        if (current) current.terminations++;
-      },
-    };
-  },
-  openChannel: (receive: (frame: unknown) => void) => {
-    const { current } = fake;
-    if (current) current.receive = receive;
-    const nothing = (): void => undefined;
-    const post = (frame: unknown): void => void current?.posted.push(frame as SchedulerDownFrame);
-    return { remote: {}, local: { post, drain: nothing, keepProcessAlive: nothing, close: nothing } };
-  },
+  warnOfLowerLimit: () => undefined,
 }));
 
 async function connected() {

@@ -3,13 +3,14 @@ import { describe, expect, it, vi } from 'vitest';
 import { unpack } from '../../../src/base/serialization/pack-values.js';
 import type { Packed } from '../../../src/base/serialization/value-format.js';
 import { encodeError } from '../../../src/base/wire/encode-error.js';
-import type { WorkerInit } from '../../../src/base/wire/handshake.js';
+import type { StartFrame, WorkerInit } from '../../../src/base/wire/handshake.js';
 import { type LeaseBlock, tagOf } from '../../../src/base/wire/shared-lease-state.js';
 import { ThreadMemory } from '../../../src/base/wire/shared-memory.js';
 import { TaskClaims } from '../../../src/base/wire/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
 import { NodeLingeringThreads } from '../../../src/platform/node/lingering-threads.js';
 import type { ThreadEvents } from '../../../src/platform/platform-types.js';
+import type { Notice } from '../../../src/platform/thread-notices.js';
 import { isAborted, markBegun } from '../../../src/worker/lease-state-writer.js';
 import type { Link, Loss } from '../../../src/workers/link/link.js';
 import { threadLinks } from '../../../src/workers/link/thread/thread-link.js';
@@ -32,8 +33,6 @@ class FakeThread {
   afterThreadPoolWork = (then: () => void): void => then();
   events: ThreadEvents | undefined;
   receive: (frame: UpFrame) => void = () => undefined;
-  /** The thread has closed its port, as it does during a native call. */
-  isClosed = false;
   readonly lingering: NodeLingeringThreads;
 
   constructor({ timeout = 30_000, max = 1 } = {}) {
@@ -79,14 +78,22 @@ class FakeThread {
   }
 }
 
-vi.mock('../../../src/platform/threads-js/spawn-control.js', () => ({
-  moved: (port: object) => port,
-  spawnControl: () => {
-    const { current } = thread;
-    const connect = async (_port: unknown, welcome: WorkerInit): Promise<void> => {
-      if (current) current.welcome = welcome;
+vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
+  startThreadsJs: (_source: unknown, _options: unknown, events: ThreadEvents) => {
+    const current = thread.current as FakeThread;
+    const notify = (rearguard: Notice): void => queueMicrotask(() => events.message({ rearguard }));
+    current.events = events;
+    current.receive = events.message;
+    if (current.answers) notify({ type: 'exposed' });
+    return {
+      post(frame: DownFrame | Extract<StartFrame, { type: 'connect' }>) {
+        if (frame.type !== 'connect') return void current.posted.push(frame);
+        current.welcome = frame.welcome;
+        notify({ type: 'started' });
+      },
+      keepProcessAlive: () => undefined,
+      terminate: async () => void current.terminations++,
     };
-    return { control: current?.answers ? Promise.resolve({ connect }) : new Promise(() => undefined) };
   },
 }));
 
@@ -95,27 +102,9 @@ vi.mock('#platform', () => ({
   clockOrigin: () => 1234,
   warnOfLowerLimit: () => undefined,
   afterThreadPoolWork: (then: () => void) => thread.current?.afterThreadPoolWork(then),
-  startThread: (_source: unknown, _options: unknown, events: ThreadEvents) => {
-    const { current } = thread;
-    if (current) current.events = events;
-    return {
-      post: () => undefined,
-      keepProcessAlive: () => undefined,
-      terminate: async () => {
-        if (current) current.terminations++;
-      },
-    };
-  },
   warnOnce: () => undefined,
   compileRecord: undefined,
-  openChannel: (receive: (frame: unknown) => void) => {
-    const { current } = thread;
-    if (current) current.receive = receive;
-    const nothing = (): void => undefined;
-    const post = (frame: unknown): void => void current?.posted.push(frame as DownFrame);
-    const local = { post, drain: nothing, keepProcessAlive: nothing, close: nothing };
-    return { remote: {}, local: Object.defineProperty(local, 'isClosed', { get: () => current?.isClosed }) };
-  },
+  afterPendingEvents: (then: () => void) => then(),
 }));
 
 /** The promises of the handshake take a few turns. */
@@ -291,7 +280,7 @@ describe('the end of a thread by force', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('comes at once where the worker never got its port', async () => {
+  it('comes at once where the worker is still loading', async () => {
     const fake = new FakeThread();
     fake.answers = false;
     const link = fake.link();
@@ -340,10 +329,10 @@ describe('the end of a thread by force', () => {
 describe('a thread in the middle of a native call', () => {
   const other = { post: () => undefined, terminate: async () => undefined, keepProcessAlive: () => undefined };
 
-  /** A ready worker that closes its port when it is told to end, but does not end. */
+  /** A ready worker that reports a native call, and does not end. */
   async function inCall(lingering?: { timeout?: number; max?: number }) {
     const { fake, link } = await ready(1, new FakeThread(lingering));
-    fake.isClosed = true;
+    fake.events?.message({ rearguard: { type: 'in-native-call' } });
     return { fake, link };
   }
 
@@ -394,7 +383,8 @@ describe('a thread in the middle of a native call', () => {
   it('is waited for while too many others linger', async () => {
     const { fake, link } = await inCall();
     const ending = fake.lingering.endingOf(1);
-    ending.begin(other, { isClosed: true }, () => undefined);
+    ending.inNativeCall();
+    ending.begin(other, () => undefined);
     void link.terminate();
     fake.pass(5_000);
     expect(fake.log).toEqual(['ready']);

@@ -5,6 +5,7 @@ import type { RawThread } from '../../../src/platform/platform-types.js';
 import type { Notice } from '../../../src/platform/thread-notices.js';
 import { waitUntil } from '../../support/wait-for.js';
 
+vi.mock('threads', () => ({}));
 const { startThread } = await import('../../../src/platform/browser/browser-main.js');
 
 /** A Web Worker that does nothing by itself. */
@@ -39,6 +40,7 @@ beforeEach(() => {
     { name: 'test' },
     {
       message: () => undefined,
+      unreadable: () => undefined,
       error: (error) => log.push(String(error)),
       exit: (_code, running) => log.push(running ? ['exit', ...running] : 'exit'),
     },
@@ -50,16 +52,15 @@ afterEach(async () => {
   vi.unstubAllGlobals();
 });
 
-it('takes the last notice from the port of the frames, with what the worker was running', () => {
-  expect(thread.hear?.({ type: 'ready' })).toBe(false);
-  expect(thread.hear?.({ rearguard: { type: 'closed', running: [3] } })).toBe(true);
+it('reports the end of a worker that closes itself, with what the worker was running', () => {
+  worker.says({ type: 'closed', running: [3] });
   expect(log).toEqual([['exit', 3]]);
   // It closes itself. Browsers may drop what a terminated worker has sent elsewhere.
   expect(worker.terminations).toBe(0);
 });
 
 it('reports the error that a worker died of before its end', () => {
-  thread.hear?.({ rearguard: { type: 'died', error: encodeError(new RangeError('no')), running: [] } });
+  worker.says({ type: 'died', error: encodeError(new RangeError('no')), running: [] });
   expect(log).toEqual(['RangeError: no', ['exit']]);
 });
 
@@ -70,7 +71,7 @@ it.each([
   worker.says({ type: 'alive', lock: 'a lock' });
   end();
   for (let frame = 0; frame < 20; frame++) {
-    thread.hear?.({ type: 'ready' });
+    worker.dispatchEvent(new MessageEvent('message', { data: { type: 'result' } }));
     await new Promise<void>((resolve) => nextTurn(resolve));
     expect(log).toEqual([]);
   }

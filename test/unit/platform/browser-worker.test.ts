@@ -1,4 +1,6 @@
 import { beforeEach, expect, it, vi } from 'vitest';
+import type { WorkerWire } from '../../../src/platform/platform-types.js';
+import type { ExposedModule } from '../../../src/platform/threads-js/threads-api.js';
 import { waitUntil } from '../../support/wait-for.js';
 
 /** The global object of a Web Worker. */
@@ -7,27 +9,46 @@ class FakeSelf extends EventTarget {
   readonly log: unknown[] = [];
   close = (): void => void this.log.push('closed');
   postMessage(data: unknown): void {
-    this.log.push({ own: data });
+    this.log.push(data);
   }
 }
 
 let scope: FakeSelf;
-let worker: typeof import('../../../src/platform/browser/browser-worker.js');
-const port = { postMessage: (data: unknown) => void scope.log.push(data), close: () => undefined };
+let exposed: ExposedModule;
+let wire: WorkerWire;
+
+vi.mock('threads/worker', () => ({
+  expose(module: ExposedModule) {
+    exposed = module;
+  },
+  registerSerializer: () => undefined,
+  Transfer: undefined,
+}));
+
+function connect(): void {
+  exposed.rearguardFrames().subscribe(({ rearguardFrame }) => scope.log.push(rearguardFrame));
+  exposed.rearguardSend({ rearguardFrame: { type: 'schedule' } });
+  scope.log.length = 0;
+}
 
 beforeEach(async () => {
   scope = new FakeSelf();
   vi.stubGlobal('self', scope);
   vi.stubGlobal('navigator', {});
   vi.resetModules();
-  worker = await import('../../../src/platform/browser/browser-worker.js');
-  worker.expose({ connect: () => undefined, schedule: () => undefined });
+  const worker = await import('../../../src/platform/browser/browser-worker.js');
+  worker.expose({
+    connect: () => undefined,
+    schedule(given) {
+      wire = given;
+    },
+  });
   scope.log.length = 0;
   return () => vi.unstubAllGlobals();
 });
 
-it('closes after what the running task still sends, and says so over the same port', async () => {
-  const wire = worker.listen<never, string>(port, () => undefined);
+it('closes after what the running task still sends, and says so', async () => {
+  connect();
   wire.beforeClose?.(() => {
     wire.post('ready answers');
     return () => {
@@ -43,13 +64,13 @@ it('closes after what the running task still sends, and says so over the same po
 });
 
 it('closes after an error that nobody has caught', () => {
-  worker.listen(port, () => undefined);
+  connect();
   scope.dispatchEvent(Object.assign(new Event('error'), { error: new RangeError('no') }));
   expect(scope.log).toEqual([{ rearguard: expect.objectContaining({ type: 'died' }) }, 'closed']);
 });
 
-it('uses its own channel if it has no port yet', async () => {
+it('says that it closes even before it has started', async () => {
   scope.close();
   await waitUntil(() => scope.log.includes('closed'));
-  expect(scope.log).toEqual([{ own: { rearguard: { type: 'closed', running: undefined } } }, 'closed']);
+  expect(scope.log).toEqual([{ rearguard: { type: 'closed', running: undefined } }, 'closed']);
 });

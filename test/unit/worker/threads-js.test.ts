@@ -32,11 +32,11 @@ function exposed() {
 it('takes the messages of threads.js, and lets all others pass', async () => {
   const { port, passed, received, call } = exposed();
   const result = call();
-  const others = [null, 'text', { type: 'result' }, { type: 'mine', uid: 1 }];
+  const others = [null, 'text', { type: 'result' }, { type: 'mine', uid: -1 }];
   for (const message of others) port.postMessage(message);
-  port.postMessage({ type: 'result', uid: 1, complete: true, payload: 8 });
+  port.postMessage({ type: 'result', uid: -1, complete: true, payload: 8 });
   expect(await result).toBe(8);
-  expect(received).toEqual([{ type: 'run', uid: 1, args: [7] }]);
+  expect(received).toEqual([{ type: 'run', uid: -1, args: [7] }]);
   expect(passed).toEqual(others);
 });
 
@@ -44,10 +44,10 @@ it('ends a worker whose Observable goes on for a second after it was cancelled',
   vi.useFakeTimers({ toFake: ['Date'] });
   const { port, received, end, call } = exposed();
   void call();
-  port.postMessage({ type: 'running', uid: 1, resultType: 'observable' });
+  port.postMessage({ type: 'running', uid: -1, resultType: 'observable' });
   const emitAfter = (ms: number): void => {
     vi.setSystemTime(Date.now() + ms);
-    port.postMessage({ type: 'result', uid: 1, payload: 0 });
+    port.postMessage({ type: 'result', uid: -1, payload: 0 });
   };
   emitAfter(0);
   emitAfter(1_000);
@@ -55,7 +55,7 @@ it('ends a worker whose Observable goes on for a second after it was cancelled',
   emitAfter(1);
   expect(end).toHaveBeenCalledOnce();
   await Promise.resolve();
-  expect(received.at(-1)).toEqual({ type: 'cancel', uid: 1 });
+  expect(received.at(-1)).toEqual({ type: 'cancel', uid: -1 });
 });
 
 it('removes the listeners of threads.js, also later ones, and no others', async () => {

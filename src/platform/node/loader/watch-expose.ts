@@ -11,6 +11,7 @@ type Listener = (message: unknown) => void;
 export interface ParentPort {
   postMessage(message: unknown, transfer?: TransferList): void;
   on(event: string, listener: Listener): unknown;
+  off(event: string, listener: Listener): unknown;
 }
 
 /**
@@ -37,6 +38,8 @@ export const watchExpose =
     port.postMessage = (data, transfer) => {
       const message = (data ?? {}) as ThreadsJsMessage;
       if (!calls && isExposeMessage(message)) {
+        // The calls that arrive at the port are meant for the pool's instance of threads.js.
+        for (const listener of listeners) port.off('message', listener);
         calls = threadsJsCalls(message, { post, end });
         found(calls);
       } else if (!calls?.hear(message, transfer)) pass(data, transfer);
@@ -45,7 +48,7 @@ export const watchExpose =
 
 /** Returns a port for a worker process, which has none. Only the copy of threads.js that `file` imports gets to see it. */
 export function portInProcess(file: URL): ParentPort {
-  const parentPort = { postMessage: () => undefined, on: () => undefined };
+  const parentPort = { postMessage: () => undefined, on: () => undefined, off: () => undefined };
   try {
     const require = createRequire(file);
     const dist = dirname(require.resolve('threads'));

@@ -10,7 +10,6 @@ import { clearTimeout, setTimeout } from '../../../base/interop/real-timers.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type {
   Killed,
-  LocalPort,
   RawThread,
   ThreadEvents,
   ThreadOptions,
@@ -39,31 +38,11 @@ class WorkerProcess implements WorkerCarrier {
   private debugPort: DebugPort | undefined;
   /** Undefined unless it has started. */
   private child: ChildProcess | undefined;
-  private frame: (message: unknown) => void = () => undefined;
-  private unreadable: (error: unknown) => void = () => undefined;
   /** What the process reported before it died of it. */
   private fatal: { readonly error: unknown } | undefined;
 
   constructor(places: number) {
     this.leaseFile = new LinkLeaseFile(places);
-  }
-
-  openChannel(
-    frame: (message: unknown) => void,
-    unreadable: (error: unknown) => void,
-  ): { local: LocalPort; remote: object } {
-    this.frame = frame;
-    this.unreadable = unreadable;
-    const local: LocalPort = {
-      // What would be moved to a thread is copied.
-      post: (message) => this.post(message),
-      // All messages arrive before the end is reported.
-      drain: () => undefined,
-      keepProcessAlive: () => undefined,
-      close: () => undefined,
-    };
-    // There is no port to hand over: frames and notices share the pipes.
-    return { local, remote: {} };
   }
 
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
@@ -137,16 +116,12 @@ class WorkerProcess implements WorkerCarrier {
     });
     if (!this.child) return;
     const up = child.stdio[UP] as Readable;
-    const reader = new MessageReader(
-      (message) => {
-        const notice = noticeOf(message);
-        if (!notice) this.frame(message);
-        else if (notice.type === 'no-solver') warnOfUnknownKind(notice.file);
-        else if (notice.type !== 'died') events.message(message);
-        else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
-      },
-      (error) => this.unreadable(error),
-    );
+    const reader = new MessageReader((message) => {
+      const notice = noticeOf(message);
+      if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file);
+      else if (notice?.type !== 'died') events.message(message);
+      else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
+    }, events.unreadable);
     up.on('data', (chunk: Buffer) => reader.push(chunk));
     // A pipe to a process that has ended can fail. Its end is reported in another way.
     for (const fd of [DOWN, UP, LIFELINE]) child.stdio[fd]?.on('error', () => undefined);

@@ -1,4 +1,4 @@
-import { afterPendingEvents, now } from '#platform';
+import { afterPendingEvents, now, warnOnce } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { foreignSolver } from '../../../base/interop/foreign-solver.js';
@@ -7,56 +7,63 @@ import { threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
 import type { ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
 import { toMove } from '../../../base/serialization/pack-values.js';
 import { unpackDown } from '../../../base/wire/frame-codec.js';
-import type { WorkerInit } from '../../../base/wire/handshake.js';
+import type { StartFrame, WorkerInit } from '../../../base/wire/handshake.js';
 import type { RawThread } from '../../../platform/platform-types.js';
+import { postWithTransfer, type TransferPort } from '../../../platform/post-with-transfer.js';
+import type { Connection } from '../../../platform/threads-js/spawn-thread.js';
 import { SolverRuntime } from '../../../worker/solver-runtime.js';
 
 /** The worker runtime for a thread of threads.js, which has none of its own. */
-export interface Bridge {
-  /** Takes a message of the thread. */
-  hear(message: ThreadsJsMessage): void;
+export interface Bridge extends Connection {
   /** Called when the thread has ended. It sends the last answers, then calls back with the leases that have none. */
   close(then: (running: readonly LeaseId[]) => void): void;
 }
 
-interface BridgeEnds {
-  /** Brings the frames of the pool. */
-  readonly port: object;
-  /** Takes a frame for the pool. */
-  frame(frame: unknown): void;
-  thread(): RawThread;
-  /** See `ThreadsJsWorker.end`. */
-  end(): void;
-}
-
-interface Port {
-  onmessage: (event: { readonly data: unknown }) => void;
-  unref?(): void;
-}
-
-/** Runs the worker runtime on this thread, with solvers that call the functions of a thread of threads.js. */
-export function openBridge(init: ThreadsJsMessage, welcome: WorkerInit, ends: BridgeEnds): Bridge {
-  const thread = ends.thread();
-  const calls = threadsJsCalls(init, { post: (message) => thread.post(message, movable(message)), end: ends.end });
-  const terminate = (): void => void thread.terminate();
-  const runtime = new SolverRuntime(foreignSolver(calls), welcome, {
-    // The results are copies already, so they need no port.
-    post: (frame) => queueMicrotask(() => ends.frame(frame)),
-    clockOrigin: welcome.clockOrigin,
-    now,
-    memory: () => undefined,
-    later: afterPendingEvents,
-    leave: terminate,
-    exit: terminate,
-  });
-  const port = ends.port as Port;
-  port.onmessage = ({ data }) => runtime.receive(unpackDown(data));
-  // The other end says whether the process stays alive.
-  port.unref?.();
-  runtime.start();
+/**
+ * Runs the worker runtime on this thread, with solvers that call the functions of a thread of threads.js.
+ *
+ * @param receive - takes the frames for the pool
+ * @param end - see `ThreadsJsWorker.end`
+ */
+export function openBridge(
+  thread: RawThread,
+  init: ThreadsJsMessage,
+  receive: (frame: unknown) => void,
+  end: () => void,
+): Bridge {
+  const calls = threadsJsCalls(init, { post: (message) => thread.post(message, movable(message)), end });
+  const { terminate } = thread;
+  let runtime: SolverRuntime | undefined;
+  const start = (welcome: WorkerInit): void => {
+    runtime = new SolverRuntime(foreignSolver(calls), welcome, {
+      // The results are copies already.
+      post: (frame) => queueMicrotask(() => receive(frame)),
+      clockOrigin: welcome.clockOrigin,
+      now,
+      memory: () => undefined,
+      later: afterPendingEvents,
+      leave: terminate,
+      exit: terminate,
+    });
+    runtime.start();
+  };
+  // Like a real port, it copies or transfers at once, and delivers later.
+  const port: TransferPort = {
+    postMessage(frame, transfer = []) {
+      const copy = structuredClone(frame, { transfer: transfer as never });
+      queueMicrotask(() => runtime?.receive(unpackDown(copy)));
+    },
+  };
   return {
-    hear: (message) => void calls.hear(message, movable(message.payload)),
+    post(message, transfer) {
+      const frame = message as StartFrame;
+      if (frame.type === 'connect') start(frame.welcome);
+      else postWithTransfer(port, message, transfer, warnOnce);
+    },
+    handleMessage: (message: ThreadsJsMessage) => void calls.hear(message, movable(message.payload)),
+    terminate,
     close(then) {
+      if (!runtime) return then([]);
       const finish = runtime.close();
       afterPendingEvents(() => {
         const running = finish();

@@ -27,14 +27,14 @@ export function schedulerThread(config: SchedulerThreadConfig, events: Scheduler
   const { source, data, startTimeout, stopTimeout, clock, checkClones } = config;
   const warning = warningOf(checkClones);
   let stopTimer: Subscription | undefined;
-  const handle = new ThreadHandle<SchedulerDownFrame, unknown>(
+  const handle = new ThreadHandle(
     {
       source,
       thread: { name: 'rearguard scheduler' },
       startTimeout,
       clock,
       call: 'exposeScheduler',
-      connect: (control, port) => control.schedule(port, pack(data), warning ? 'warn' : checkClones === true),
+      startFrame: () => ({ type: 'schedule', data: pack(data), checkClones: warning ? 'warn' : checkClones === true }),
     },
     {
       frame(message) {
@@ -54,11 +54,11 @@ export function schedulerThread(config: SchedulerThreadConfig, events: Scheduler
     },
   );
   return {
-    request: (count) => handle.post({ type: 'request', count }),
+    request: (count) => handle.post({ type: 'request', count } satisfies SchedulerDownFrame),
     close() {
-      // A thread without its port has not started the scheduler.
-      if (!handle.hasPort) return void handle.terminate();
-      handle.post({ type: 'close' });
+      // A thread that is still loading has not started the scheduler.
+      if (handle.progress === 'loading') return void handle.terminate();
+      handle.post({ type: 'close' } satisfies SchedulerDownFrame);
       stopTimer = clock.schedule(() => {
         warnOfStuckScheduler('ended its thread', stopTimeout, 'data');
         void handle.terminate();

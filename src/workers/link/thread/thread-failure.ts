@@ -76,6 +76,8 @@ export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
   if (message === 'expose() called in the master thread.')
     hint =
       ": in a process, it needs the packages threads and rearguard installed, not bundled. Leave out isolation: 'process'";
+  if (String(message).startsWith('expose() called more than once'))
+    hint = `: in a bundle, a worker cannot call both expose of threads.js and ${of.call}`;
   return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
 }
 
@@ -92,9 +94,9 @@ export const exitedBeforeReady = (exit: Exit, of: ThreadFile): Failure => ({
 
 /**
  * How far a thread has come with its start: its file is loading; it has called `exposeSolver` or `exposeScheduler`; it
- * has its port and has begun.
+ * runs its setup; it is ready.
  */
-export type Progress = 'loads' | 'has called' | 'has begun';
+export type Progress = 'loading' | 'connecting' | 'setup' | 'ready';
 
 /** What is known about a thread that took too long to start. */
 export interface LateStart {
@@ -115,8 +117,8 @@ export function startTimedOut({ startTimeout, times, progress, wasBusy }: LateSt
 const BUSY = ' The thread pool of this process, in which Node loads files, was busy: see UV_THREADPOOL_SIZE.';
 
 function whyLate(progress: Progress, of: ThreadFile): string {
-  if (progress === 'loads') return `: is ${fileName(of)} slow to load, or does it not call ${of.call}?`;
-  if (progress === 'has called') return '';
+  if (progress === 'loading') return `: is ${fileName(of)} slow to load, or does it not call ${of.call}?`;
+  if (progress === 'connecting') return '';
   return of.call === 'exposeSolver'
     ? ': its setup has not ended'
     : ': the function given to exposeScheduler has not returned';

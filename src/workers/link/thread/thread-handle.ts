@@ -1,10 +1,22 @@
-import type { SchedulerLike, Subscription } from 'rxjs';
-import { afterThreadPoolWork, debugging, openChannel, startThread } from '#platform';
+import {
+  BehaviorSubject,
+  EMPTY,
+  lastValueFrom,
+  Observable,
+  of,
+  type SchedulerLike,
+  switchAll,
+  switchMap,
+  tap,
+  timer,
+} from 'rxjs';
+import { afterPendingEvents, afterThreadPoolWork, debugging, warnOfLowerLimit } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
+import { decodeError } from '../../../base/wire/decode-error.js';
+import type { StartFrame } from '../../../base/wire/handshake.js';
 import type {
   Killed,
-  LocalPort,
   RawThread,
   ThreadEnding,
   ThreadEvents,
@@ -12,12 +24,7 @@ import type {
   WorkerCarrier,
   WorkerSource,
 } from '../../../platform/platform-types.js';
-import {
-  type ControlCall,
-  moved,
-  type RemoteControl,
-  spawnControl,
-} from '../../../platform/threads-js/spawn-control.js';
+import { type Notice, noticeOf } from '../../../platform/thread-notices.js';
 import {
   exitedBeforeReady,
   type Failure,
@@ -30,22 +37,18 @@ import {
   type ThreadEnd,
   type ThreadFile,
 } from './thread-failure.js';
-import { watchThreadsJs } from './threads-js-thread.js';
+import { startThreadsJs } from './threads-js-thread.js';
 
-/**
- * Milliseconds that a thread has to exit after it has announced its end. If it takes longer, something keeps it busy.
- */
+/** Time for a thread to exit after it has announced its end. If it takes longer, something keeps it busy. */
 const LEAVE_MS = 500;
-/** Milliseconds that a thread has to exit after it was asked to. Then it is terminated. */
+/** Time for a thread to exit after it was asked to. Then it is terminated. */
 const EXIT_REQUEST_MS = 250;
-/** The same if that is how its tasks are aborted. It still gets the time to leave a native call alone. */
+/** The same if that is how its tasks are aborted. It is still enough to notice a native call. */
 const HASTY_EXIT_MS = 100;
 /** Maximum number of times that a thread gets its `startTimeout` while files cannot be loaded. */
 const MAX_START_PERIODS = 10;
-/** The thread pool is busy if a trivial request takes longer than this. */
+/** The libuv thread pool is busy if a trivial request takes longer than this. */
 const BUSY_MS = 50;
-
-const THREADS: WorkerCarrier = { openChannel, startThread };
 
 export interface ThreadHandleConfig {
   /** Default: a thread. */
@@ -58,246 +61,220 @@ export interface ThreadHandleConfig {
   readonly ending?: ThreadEnding | undefined;
   /** The function that the file of the thread must call. */
   readonly call: ThreadFile['call'];
-  /** Makes the one control call, which hands over the port. */
-  connect(control: RemoteControl, port: unknown): Promise<unknown>;
+  /** Creates the first frame. If it throws, the start fails. */
+  startFrame(): StartFrame;
 }
 
 /** What a thread reports, but never before the constructor of its handle has returned. */
-export interface ThreadHandleEvents<Up> {
-  /** For `hasMore`, see `WorkerCarrier.openChannel`. */
-  frame(frame: Up, hasMore?: boolean): void;
+export interface ThreadHandleEvents {
+  readonly frame: ThreadEvents['message'];
   /** The thread has ended, and its last frame was reported. `gone` follows. */
   drained?(): void;
   /** The thread is gone. All frames that it had sent were reported before. Nothing follows. */
   gone(end: ThreadEnd): void;
 }
 
-/**
- * The main-thread end of one thread, whatever runs in it. It starts the thread, hands over a port, and stops it.
- * One control call hands over the port. After that, frames travel over the port, in order.
- */
-export class ThreadHandle<Down, Up> {
-  private phase: 'starting' | 'ready' | 'leaving' | 'gone' = 'starting';
-  /** The thread was never ready. */
-  private atStart = true;
-  private terminated = false;
-  private exitRequested = false;
-  private exitMs = EXIT_REQUEST_MS;
-  /** A frame could not be read. Later frames are ignored, or a part could be taken for the whole. */
-  private isDeaf = false;
-  /** The thread has its port and receives frames as soon as its event loop is free. */
-  private connected = false;
-  private portSent = false;
-  private failure: Failure | undefined;
-  private timer: Subscription | undefined;
-  private thread: RawThread | undefined;
-  private call: ControlCall | undefined;
-  private readonly file: ThreadFile;
-  private readonly port: LocalPort;
-  private readonly config: ThreadHandleConfig;
-  private readonly events: ThreadHandleEvents<Up>;
-  private readonly whenGone: Promise<void>;
-  private resolveGone: () => void = () => undefined;
+/** A thread is `exiting` when it was asked to exit, and `leaving` when it has announced its end itself. */
+type State = 'starting' | 'ready' | 'exiting' | 'leaving' | 'gone';
 
-  constructor(config: ThreadHandleConfig, events: ThreadHandleEvents<Up>) {
+/** The main-thread end of a thread or process, whatever runs in it: it starts it, watches it, and ends it. */
+export class ThreadHandle {
+  /** How far the start has come. It outlasts the state `starting`, because it explains a failure. */
+  progress: Progress = 'loading';
+  private readonly state$ = new BehaviorSubject<State>('starting');
+  /** Why the thread ends. The first cause counts, so an error after `terminate` is not a failure. */
+  private cause: Failure | 'terminated' | undefined;
+  private exitMs = EXIT_REQUEST_MS;
+  /** Frames that were posted while the file was loading. */
+  private readonly pending: unknown[] = [];
+  private readonly thread: RawThread | undefined;
+  private readonly file: ThreadFile;
+  private readonly config: ThreadHandleConfig;
+  private events: ThreadHandleEvents;
+
+  constructor(config: ThreadHandleConfig, events: ThreadHandleEvents) {
+    const { source, call } = config;
     this.config = config;
     this.events = events;
-    this.whenGone = new Promise((resolve) => {
-      this.resolveGone = resolve;
-    });
-    const { carrier = THREADS, source, call } = config;
-    const { local, remote } = carrier.openChannel(
-      (frame, hasMore) => this.receive(frame, hasMore),
-      (cause) => this.unreadable(cause),
-    );
-    this.port = local;
     this.file = { file: source.kind === 'url' ? shownFile(source.url) : undefined, call };
-    this.awaitStart(1);
-    // Failures from here on are reported later: the caller does not have this handle yet.
-    this.start(carrier, remote).catch((cause: unknown) => this.fail(startFailure(cause)));
-  }
-
-  /** Whether the thread has not reported yet that it is ready. */
-  get isStarting(): boolean {
-    return this.phase === 'starting';
+    this.state$.pipe(switchMap((state) => this.deadlineOf(state))).subscribe();
+    try {
+      this.thread = this.start();
+    } catch (cause) {
+      this.fail(startFailure(cause));
+    }
   }
 
   get isGone(): boolean {
-    return this.phase === 'gone';
-  }
-
-  /** Whether the port was sent to the thread: frames may have taken effect. */
-  get hasPort(): boolean {
-    return this.portSent;
+    return this.state$.value === 'gone';
   }
 
   /** Sends a frame. Throws, and sends nothing, if a value in the frame cannot be cloned. */
-  post(frame: Down, transfer?: TransferList): void {
-    if (this.phase !== 'gone') this.port.post(frame, transfer);
+  post(frame: unknown, transfer?: TransferList): void {
+    if (this.progress === 'loading') this.pending.push(frame);
+    else this.thread?.post(frame, transfer);
   }
 
-  /**
-   * Called when the thread reports that it is ready, which ends its start timeout. Returns false if the thread has
-   * failed before.
-   */
+  /** Called when the thread reports that it is ready. Returns false if it has failed before. */
   ready(ignoresAbort?: boolean): boolean {
     if (ignoresAbort) this.exitMs = HASTY_EXIT_MS;
     if (this.failure) return false;
-    if (this.phase !== 'starting') return true;
-    this.phase = 'ready';
-    this.atStart = false;
-    // Keep the timer of a thread that was asked to exit.
-    if (!this.terminated) this.setTimer(undefined);
+    this.progress = 'ready';
+    if (this.state$.value === 'starting') this.state$.next('ready');
     return true;
   }
 
-  /**
-   * Called when the thread announces its end, because of a failure or as told. It is terminated if it does not exit in
-   * time.
-   */
+  /** Called when the thread announces its end, because of a failure or as requested. */
   leaving(failure?: Failure): void {
-    if (this.phase === 'gone') return;
-    if (failure) this.recordFailure(failure);
-    this.phase = 'leaving';
-    this.setTimer(LEAVE_MS, () => this.endThread());
-  }
-
-  /**
-   * Called when something went wrong in the thread. It is asked to exit, then terminated. Only the first failure is
-   * kept.
-   */
-  fail(failure: Failure): void {
-    if (this.phase === 'gone') return;
-    this.recordFailure(failure);
-    this.requestExit();
-  }
-
-  /** Called when a frame of the thread cannot be read. */
-  private unreadable(cause: unknown): void {
-    this.isDeaf = true;
-    this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
+    this.cause ??= failure;
+    this.state$.next('leaving');
   }
 
   /** Asks the thread to exit, then ends it by force. Resolves when it is gone. Idempotent. */
-  terminate(): Promise<void> {
+  async terminate(): Promise<void> {
+    this.cause ??= 'terminated';
     this.requestExit();
-    this.terminated = true;
-    return this.whenGone;
+    await lastValueFrom(this.state$, { defaultValue: 'gone' });
   }
 
   /** Sets whether the thread keeps the process alive. At first it does. */
   keepProcessAlive(keepsProcessAlive: boolean): void {
-    if (this.phase === 'gone') return;
-    this.thread?.keepProcessAlive(keepsProcessAlive);
-    this.port.keepProcessAlive(keepsProcessAlive);
+    if (!this.isGone) this.thread?.keepProcessAlive(keepsProcessAlive);
   }
 
-  private get progress(): Progress {
-    if (this.connected) return 'has begun';
-    return this.portSent ? 'has called' : 'loads';
+  private get failure(): Failure | undefined {
+    return this.cause === 'terminated' ? undefined : this.cause;
   }
 
-  private receive(frame: unknown, hasMore?: boolean): void {
-    if (this.phase === 'gone' || this.thread?.hear?.(frame)) return;
-    if (!this.isDeaf) this.events.frame(frame as Up, hasMore);
-  }
-
-  private async start(carrier: WorkerCarrier, remote: object): Promise<void> {
-    const { source, thread, connect, ending, call } = this.config;
+  private start(): RawThread {
+    const { carrier, source, thread, ending } = this.config;
     const events: ThreadEvents = {
-      message: (data) => this.call?.receive(data),
-      error: (error) => this.recordFailure(this.portSent ? failureOf(error) : failureAtLoad(error, this.file)),
+      message: (message, hasMore) => {
+        const notice = noticeOf(message);
+        if (notice) this.handleNotice(notice);
+        else if (!this.thread?.hear?.(message)) this.events.frame(message, hasMore);
+      },
+      unreadable: (cause) => {
+        // With a frame missing, some of the results of a task could be taken for all of them.
+        this.ignoreFrames();
+        this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
+      },
+      error: (error) => {
+        this.cause ??= this.progress === 'loading' ? failureAtLoad(error, this.file) : failureOf(error);
+      },
       exit: (...end) => {
         ending?.over();
         this.exited(...end);
       },
     };
-    const threadsJs = watchThreadsJs(events, {
-      port: remote,
-      thread: () => this.thread as RawThread,
-      frame: (frame) => this.receive(frame),
-      fail: (failure) => this.fail(failure),
-    });
-    this.thread = carrier.startThread(source, thread, threadsJs.events);
-    this.call = spawnControl(this.thread);
-    const control = await (call === 'exposeSolver'
-      ? Promise.race([this.call.control, threadsJs.control])
-      : this.call.control);
-    if (this.phase !== 'starting') return;
-    this.portSent = true;
-    await connect(control, moved(remote));
-    this.connected = true;
+    if (carrier) return carrier.startThread(source, thread, events);
+    return startThreadsJs(source, thread, events, (failure) => this.fail(failure));
   }
 
-  /** Keeps the first failure. Failures after the thread was told to exit are ignored. */
-  private recordFailure(failure: Failure): void {
-    if (!this.terminated) this.failure ??= failure;
+  private handleNotice(notice: Notice): void {
+    switch (notice.type) {
+      case 'exposed':
+        return this.connect();
+      case 'started':
+        // After a synchronous setup, `ready` arrives first.
+        if (this.progress === 'connecting') this.progress = 'setup';
+        return warnOfLowerLimit(this.config.thread, notice.heapLimitMb);
+      case 'start-failed':
+        return this.fail(startFailure(decodeError(notice.error)));
+      case 'in-native-call':
+        return this.config.ending?.inNativeCall();
+    }
+  }
+
+  private connect(): void {
+    if (this.state$.value !== 'starting') return;
+    this.progress = 'connecting';
+    try {
+      for (const frame of [this.config.startFrame(), ...this.pending.splice(0)]) this.post(frame);
+    } catch (cause) {
+      this.fail(startFailure(cause));
+    }
+  }
+
+  /** What happens if the thread stays in a state for too long. */
+  private deadlineOf(state: State): Observable<unknown> {
+    const { clock } = this.config;
+    if (state === 'starting') return this.startTimeout(1).pipe(tap((failure) => this.fail(failure)));
+    if (state === 'leaving') return timer(LEAVE_MS, clock).pipe(tap(() => this.kill()));
+    if (state !== 'exiting' || !this.isListening) return EMPTY;
+    return timer(this.exitMs, clock).pipe(
+      tap(() => {
+        debugging?.warnOfForce();
+        this.kill();
+      }),
+    );
   }
 
   /**
-   * Starts the start timeout. If files cannot be loaded meanwhile, which is not the thread's fault, the thread gets the
-   * same time again.
+   * Emits when the start has taken too long. Node loads files in the libuv thread pool. If that is busy, the thread is
+   * not at fault, and gets the same time again.
    */
-  private awaitStart(times: number, periods = 1): void {
-    const { startTimeout } = this.config;
-    this.setTimer(periods * startTimeout, () => {
-      if (debugging?.suspends('startTimeout')) return this.awaitStart(times);
-      const askedAt = this.config.clock.now();
-      const reportTimeout = (wasBusy: boolean): void =>
-        this.fail(startTimedOut({ startTimeout, times, progress: this.progress, wasBusy }, this.file));
-      if (this.portSent) return reportTimeout(false);
-      if (times === MAX_START_PERIODS) return reportTimeout(true);
+  private startTimeout(times: number, periods = 1): Observable<Failure> {
+    const { startTimeout, clock } = this.config;
+    const timedOut = (wasBusy: boolean): Observable<Failure> =>
+      of(startTimedOut({ startTimeout, times, progress: this.progress, wasBusy }, this.file));
+    const extensions$ = new Observable<Observable<Failure>>((subscriber) => {
+      const askedAt = clock.now();
       // The thread pool may never answer.
-      this.awaitStart(MAX_START_PERIODS, MAX_START_PERIODS - times);
-      afterThreadPoolWork(() => {
-        if (this.phase !== 'starting' || this.exitRequested) return;
-        if (this.config.clock.now() - askedAt > BUSY_MS) this.awaitStart(times + 1);
-        else reportTimeout(times > 1);
-      });
+      subscriber.next(this.startTimeout(MAX_START_PERIODS, MAX_START_PERIODS - times));
+      afterThreadPoolWork(() =>
+        subscriber.next(clock.now() - askedAt > BUSY_MS ? this.startTimeout(times + 1) : timedOut(times > 1)),
+      );
     });
+    return timer(periods * startTimeout, clock).pipe(
+      switchMap(() => {
+        if (debugging?.suspends('startTimeout')) return this.startTimeout(times);
+        if (this.progress !== 'loading') return timedOut(false);
+        return times === MAX_START_PERIODS ? timedOut(true) : extensions$.pipe(switchAll());
+      }),
+    );
   }
 
-  /**
-   * Asks the thread to exit if it can receive frames, because its native add-ons are then shut down in order. Otherwise
-   * ends it by force. A thread that is leaving has its own timer.
-   */
+  /** Whether the thread handles a frame as soon as its event loop is free. */
+  private get isListening(): boolean {
+    return this.progress === 'setup' || this.progress === 'ready';
+  }
+
+  private fail(failure: Failure): void {
+    this.cause ??= failure;
+    this.requestExit();
+  }
+
+  /** A thread that exits by itself shuts down its native add-ons in order, so it is asked first if possible. */
   private requestExit(): void {
-    if (this.exitRequested || (this.phase !== 'starting' && this.phase !== 'ready')) return;
-    this.exitRequested = true;
-    if (!this.connected && this.phase === 'starting') return this.endThread();
-    this.port.post({ type: 'exit' });
-    this.setTimer(this.exitMs, () => {
-      debugging?.warnOfForce();
-      this.endThread();
-    });
+    const state = this.state$.value;
+    if (state !== 'starting' && state !== 'ready') return;
+    this.state$.next('exiting');
+    if (this.isListening) this.post({ type: 'exit' });
+    else this.kill();
   }
 
-  private endThread(): void {
+  private kill(): void {
     const { thread } = this;
     const { ending } = this.config;
     const gone = (): void => this.exited();
-    if (!thread) queueMicrotask(gone);
-    else if (ending) ending.begin(thread, this.port, gone);
+    if (!thread) void Promise.resolve().then(gone);
+    else if (ending) ending.begin(thread, () => afterPendingEvents(gone));
     else void thread.terminate();
   }
 
-  private exited(exitCode?: number, running?: readonly LeaseId[], killed?: Killed): void {
-    if (this.phase === 'gone') return;
-    // A thread that exits in the middle of its work has often sent more than was received so far.
-    this.port.drain();
-    if (!this.isDeaf) this.events.drained?.();
-    const { atStart } = this;
-    if (!this.portSent) this.recordFailure(exitedBeforeReady({ exitCode, killed }, this.file));
-    const asked = this.terminated || this.phase === 'leaving';
-    this.phase = 'gone';
-    this.setTimer(undefined);
-    this.port.close();
-    this.resolveGone();
-    this.events.gone({ failure: this.failure, exitCode, killed, asked, atStart, running });
+  private ignoreFrames(): void {
+    this.events = { frame: () => undefined, gone: this.events.gone };
   }
 
-  private setTimer(ms: number | undefined, work?: () => void): void {
-    this.timer?.unsubscribe();
-    this.timer = ms === undefined || !work ? undefined : this.config.clock.schedule(work, ms);
+  private exited(exitCode?: number, running?: readonly LeaseId[], killed?: Killed): void {
+    if (this.isGone) return;
+    this.events.drained?.();
+    this.ignoreFrames();
+    if (this.progress === 'loading') this.cause ??= exitedBeforeReady({ exitCode, killed }, this.file);
+    const asked = this.cause === 'terminated' || this.state$.value === 'leaving';
+    this.state$.next('gone');
+    this.state$.complete();
+    this.events.gone({ failure: this.failure, exitCode, killed, asked, atStart: this.progress !== 'ready', running });
   }
 }

@@ -1,5 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
-import { clockOrigin, compileRecord, warnOfLowerLimit } from '#platform';
+import { clockOrigin, compileRecord } from '#platform';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { type CloneLossFrame, type CloneWarning, warningOf } from '../../../base/serialization/clone-warning.js';
 import { pack } from '../../../base/serialization/pack-values.js';
@@ -56,7 +56,7 @@ export function threadLinks(config: ThreadLinkConfig): OpenLink {
 
 class ThreadLink implements Link {
   readonly id: number;
-  private readonly handle: ThreadHandle<unknown, unknown>;
+  private readonly handle: ThreadHandle;
   private readonly writer: ValueWriter;
   private readonly answers: AnswerReader;
   /** These three are undefined if no memory is shared. */
@@ -100,7 +100,7 @@ class ThreadLink implements Link {
         thread: { ...thread, worker: id },
         ending: lingering?.endingOf(id),
         call: 'exposeSolver',
-        connect: async (control, port) => warnOfLowerLimit(thread, await control.connect(port, welcome)),
+        startFrame: () => ({ type: 'connect', welcome }),
       },
       {
         frame: (message, hasMore) => this.receive(message, hasMore),
@@ -161,7 +161,7 @@ class ThreadLink implements Link {
     if (frame.type === 'clone-loss') return this.cloneWarning?.report(frame.loss);
     if (frame.type === 'returned' && this.revocable) return this.events.frame(this.revocable.returned(frame.leases));
     if (frame.type === 'failed') {
-      const hook = this.handle.isStarting ? 'setup' : 'onBroadcast';
+      const hook = this.handle.progress === 'ready' ? 'onBroadcast' : 'setup';
       return this.handle.leaving({ what: `failed in ${hook}`, cause: decodeError(frame.error) });
     }
     if (frame.type === 'ready' && !this.handle.ready(frame.ignoresAbort)) return;
@@ -179,6 +179,6 @@ class ThreadLink implements Link {
     this.revokeAll();
     this.lastRunning = running?.map((lease) => ({ tag: tagOf(lease), since: 0 }));
     if (asked && !failure) this.events.exited();
-    else this.events.lost(this.handle.hasPort ? lossOf(end) : { ...lossOf(end), atLoad: true });
+    else this.events.lost(this.handle.progress === 'loading' ? { ...lossOf(end), atLoad: true } : lossOf(end));
   }
 }

@@ -1,70 +1,94 @@
 import { loadBridge } from '#inline';
-import { errorOf, isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
-import type { RawThread, ThreadEvents } from '../../../platform/platform-types.js';
-import { noticeOf } from '../../../platform/thread-notices.js';
-import type { RemoteControl } from '../../../platform/threads-js/spawn-control.js';
+import { copyLargeBuffers, loadThreads, paceMessages, startThread } from '#platform';
+import {
+  errorOf,
+  isExposeMessage,
+  isOwnExposeMessage,
+  type ThreadsJsMessage,
+} from '../../../base/interop/threads-js-messages.js';
+import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../../../platform/platform-types.js';
+import { EXPOSED, noticeOf } from '../../../platform/thread-notices.js';
+import { type Connection, spawnThread } from '../../../platform/threads-js/spawn-thread.js';
 import type { Bridge } from '../inline/threads-js-bridge.js';
-import { type Failure, failureOf } from './thread-failure.js';
+import { type Failure, failureOf, startFailure } from './thread-failure.js';
 
-/** What `watchThreadsJs` needs of the handle of a thread. */
-export interface WatchedThread {
-  /** The end of the channel that a worker of our own would get. */
-  readonly port: object;
-  thread(): RawThread;
-  frame(frame: unknown): void;
-  fail(failure: Failure): void;
-}
-
-/** A file of our own may import a worker of threads.js. Its call of `exposeSolver` counts if it follows within so many ms. */
+/** A worker file may import a threads.js worker. Its own call of `exposeSolver` counts if it follows within this time. */
 const EXPOSE_TIMEOUT_MS = 50;
 
 const BOTH = 'calls both expose of threads.js and exposeSolver: remove one of the calls';
 const RUNAWAY = 'was ended by force: an Observable went on after it was cancelled';
 
 /**
- * Watches a thread for the messages of threads.js. If its file calls `expose` and no loader is there to take that call,
- * as in a page or with a factory, the worker runtime runs on this thread instead.
+ * Starts a thread or Web Worker, and exchanges frames with it through threads.js. Like a worker process, it reports
+ * `EXPOSED` when it can receive frames.
  *
- * @returns the events to start the thread with, and what stands for its control module once it has called `expose`
+ * The file may be an ordinary threads.js worker, which knows nothing of frames. In Node, the loader adapts such a file
+ * inside its thread. In a page or with a factory there is no loader, so a bridge runs the worker runtime on this thread.
  */
-export function watchThreadsJs(
-  events: ThreadEvents,
-  handle: WatchedThread,
-): { readonly events: ThreadEvents; readonly control: Promise<RemoteControl> } {
-  let bridge: Bridge | undefined;
-  let isOwn = false;
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  let exposed: (message: ThreadsJsMessage) => void;
-  const control = new Promise<ThreadsJsMessage>((resolve) => {
-    exposed = resolve;
-  }).then(async (init) => {
+export function startThreadsJs(
+  source: WorkerSource,
+  options: ThreadOptions,
+  frameEvents: ThreadEvents,
+  fail: (failure: Failure) => void,
+): RawThread {
+  const events = paceMessages(frameEvents);
+  let kind: 'unknown' | 'own' | 'bridged' = options.worker === undefined ? 'own' : 'unknown';
+  let connection: Connection | Bridge | undefined;
+  let bridgeTimer: ReturnType<typeof setTimeout> | undefined;
+
+  async function connect(open: () => Promise<Connection>): Promise<void> {
+    try {
+      connection = await open();
+      frameEvents.message(EXPOSED);
+    } catch (cause) {
+      fail(startFailure(cause));
+    }
+  }
+
+  async function openBridge(init: ThreadsJsMessage): Promise<Bridge> {
+    kind = 'bridged';
     const open = await loadBridge();
-    const end = (): void => handle.fail({ what: RUNAWAY, cause: undefined });
-    const connect: RemoteControl['connect'] = async (_, welcome) => {
-      bridge = open(init, welcome, { ...handle, end });
-      return undefined;
-    };
-    return { connect } as RemoteControl;
-  });
-  const message = (data: unknown): void => {
+    return open(thread, init, frameEvents.message, () => fail({ what: RUNAWAY, cause: undefined }));
+  }
+
+  function message(data: unknown): void {
     const sent = (data ?? {}) as ThreadsJsMessage;
-    if (noticeOf(data)) {
-      isOwn = true;
-      clearTimeout(timer);
-      if (bridge) return handle.fail({ what: BOTH, cause: undefined });
-      events.message(data);
+    if (sent.uid !== undefined) connection?.handleMessage(sent);
+    else if (noticeOf(data)) {
+      clearTimeout(bridgeTimer);
+      if (kind === 'bridged') fail({ what: BOTH, cause: undefined });
+      else kind = 'own';
+    } else if (kind === 'own' && isOwnExposeMessage(data)) {
+      void connect(() => spawnThread(loadThreads(), thread, data, events.message));
+    } else if (kind === 'unknown' && isExposeMessage(data)) {
+      bridgeTimer ??= setTimeout(() => connect(() => openBridge(sent)), EXPOSE_TIMEOUT_MS);
     } else if (sent.type === 'uncaughtError' && 'error' in sent) {
       // threads.js keeps a thread alive after such an error. The failure that is reported first is kept.
       const error = errorOf(sent.error);
       events.error(error);
-      handle.fail(failureOf(error));
-    } else if (bridge) bridge.hear(sent);
-    else if (!isOwn && isExposeMessage(data)) timer ??= setTimeout(exposed, EXPOSE_TIMEOUT_MS, sent);
+      fail(failureOf(error));
+    }
+  }
+
+  const thread = startThread(source, options, {
+    ...events,
+    message,
+    exit(code, running) {
+      clearTimeout(bridgeTimer);
+      if (connection && 'close' in connection) connection.close((unanswered) => events.exit(code, unanswered));
+      else events.exit(code, running);
+    },
+  });
+  try {
+    // The first call takes a while, so it is made while the thread boots.
+    loadThreads();
+  } catch (error) {
+    void thread.terminate();
+    throw error;
+  }
+  return {
+    ...thread,
+    post: (frame, transfer) => connection?.post(frame, transfer?.length ? transfer : copyLargeBuffers(frame)),
+    terminate: () => (connection ?? thread).terminate(),
   };
-  const exit: ThreadEvents['exit'] = (code, ...rest) => {
-    clearTimeout(timer);
-    if (bridge) bridge.close((running) => events.exit(code, running));
-    else events.exit(code, ...rest);
-  };
-  return { events: { ...events, message, exit }, control };
 }

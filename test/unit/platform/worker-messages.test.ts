@@ -1,40 +1,40 @@
 import { createHook } from 'node:async_hooks';
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { MessagePort } from 'node:worker_threads';
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { expect, it } from 'vitest';
-import { openChannel } from '#platform';
+import { paceMessages } from '#platform';
 
 /** A channel whose other end is in this thread. */
-function open(receive: (message: number) => void) {
-  const { local, remote } = openChannel(
-    (message) => receive(message as number),
-    () => undefined,
-  );
-  return { local, remote: remote as MessagePort };
+function open(receive: (message: number, hasMore?: boolean) => void) {
+  const { port1, port2 } = new MessageChannel();
+  const ignore = (): void => undefined;
+  const events = paceMessages({ message: receive, unreadable: ignore, error: ignore, exit: () => port1.close() });
+  port1.on('message', events.message);
+  return { exit: () => events.exit(0), remote: port2 };
 }
 
 it('lets the event loop turn, though each message has the next one behind it', async () => {
   const turns: number[] = [];
   let turn = 0;
-  const { local, remote } = open(() => {
+  const { exit, remote } = open(() => {
     if (turns.push(turn) < 100) remote.postMessage(0);
   });
   remote.postMessage(0);
   for (; turns.length < 100; turn++) await nextTurn();
-  local.close();
+  exit();
   expect(Math.max(...turns.map((each) => turns.filter((other) => other === each).length))).toBeLessThan(6);
 });
 
 it('keeps the order of messages, and runs the microtasks between them', async () => {
   const seen: number[] = [];
-  const { local, remote } = open((message) => {
+  const { exit, remote } = open((message) => {
     seen.push(message);
     queueMicrotask(() => seen.push(message + 1));
   });
   for (let message = 0; message < 40; message += 2) remote.postMessage(message);
   while (seen.length < 40) await nextTurn();
-  local.close();
+  exit();
   expect(seen).toEqual([...Array(40).keys()]);
 });
 
@@ -42,36 +42,31 @@ it.each([0, 1, 2, 3])(
   'tells of a message with natives that another such is behind it, after %i others',
   async (count) => {
     const told: boolean[] = [];
-    const { local, remote } = openChannel(
-      (_message, hasMore = false) => told.push(hasMore),
-      () => undefined,
-    );
+    const { exit, remote } = open((_message, hasMore = false) => told.push(hasMore));
     const messages = [...Array(count).fill(0), [], [], [], 0, []];
-    for (const message of messages) (remote as MessagePort).postMessage(message);
+    for (const message of messages) remote.postMessage(message);
     while (told.length < messages.length) await nextTurn();
-    local.close();
+    exit();
     expect(told).toEqual([...Array(count).fill(false), true, true, false, false, false]);
   },
 );
 
-it('drains the messages that wait for their turn first, and delivers none twice', async () => {
+it('delivers the waiting messages before the exit, and none twice', async () => {
   const seen: number[] = [];
   const drained = new Promise<number[]>((resolve) => {
-    const { local, remote } = open((message) => {
+    const { exit, remote } = open((message) => {
       // The fourth message has waited, and two more still do.
       if (seen.push(message) !== 4) return;
       queueMicrotask(() => {
-        remote.postMessage(6);
-        local.drain();
-        local.close();
+        exit();
         resolve([...seen]);
       });
     });
     for (let message = 0; message < 6; message++) remote.postMessage(message);
   });
-  expect(await drained).toEqual([0, 1, 2, 3, 4, 5, 6]);
+  expect(await drained).toEqual([0, 1, 2, 3, 4, 5]);
   await nextTurn();
-  expect(seen).toHaveLength(7);
+  expect(seen).toHaveLength(6);
 });
 
 it('closes every port that it has opened', async () => {
@@ -83,11 +78,11 @@ it('closes every port that it has opened', async () => {
   });
   let count = 0;
   hook.enable();
-  const { local, remote } = open(() => count++);
+  const { exit, remote } = open(() => count++);
   for (let message = 0; message < 8; message++) remote.postMessage(message);
   while (count < 8) await nextTurn();
   hook.disable();
   const closed = ports.map((port) => once(port, 'close'));
-  local.close();
+  exit();
   expect(await Promise.all(closed)).toHaveLength(4);
 });

@@ -1,2 +1,0 @@
-// Replaces `debug`, which reads the environment when it is imported.
-export default () => () => undefined;

@@ -1,0 +1,2 @@
+declare const load: () => unknown;
+export = load;
