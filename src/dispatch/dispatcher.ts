@@ -1,402 +1,443 @@
-import type { KeyAndPriority, LeaseId, StreamId, Task, WorkerId } from '../base/contract/task.js';
-import { OptionError } from '../base/errors/error-classes.js';
+import { noop } from 'rxjs';
+import type { Rate } from '../base/contract/pool-options.js';
+import type { Restored } from '../base/contract/source.js';
+import type { Marks, StreamId, Task, WorkerId } from '../base/contract/task.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
-import type { CloneCheck } from '../base/serialization/clone-warning.js';
 import { estimateBytes } from '../base/serialization/estimate-bytes.js';
-import { encodeToKeep } from '../base/serialization/pack-values.js';
-import { decodeWith, encodeWith } from '../base/serialization/serializer.js';
-import { encodeError } from '../base/wire/encode-error.js';
 import type { RunningLease } from '../base/wire/shared-lease-state.js';
-import type { Revoked } from '../base/wire/task-claims.js';
-import type { OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
+import type { UpFrame } from '../base/wire/worker-frames.js';
 import type { Loss } from '../workers/link/link.js';
-import { DeadlineTimer } from './deadline-timer.js';
-import { type AnswerRules, decodeAnswer, decodeValues } from './decode-answer.js';
-import type { FeedPorts } from './feed-ports.js';
-import { HeldWorkers } from './held-workers.js';
-import type { Command, PlanEvent, PlanNote } from './plan/model/events-and-commands.js';
-import { leasesByTag, taskOf } from './plan/model/leases.js';
-import { isLimitedByBytes } from './plan/model/look-ahead.js';
-import type { FeedConfig, PlanConfig, PlanView } from './plan/model/plan-state.js';
-import { hasAbandoned, hasLeases, isQuiet } from './plan/model/running-totals.js';
-import { Planner } from './plan/planner.js';
-import { RetryTimers } from './retry-timers.js';
+import { demand } from './backpressure.js';
+import { type DispatchGate, DispatchState } from './dispatch-state.js';
+import { assignTasks, updateReadiness } from './load-balancer.js';
+import { onOutcomes, onParts, onProgress, onWorkerGone } from './outcomes.js';
+import { RateLimiter } from './rate-limiter.js';
+import { releaseRetries, scheduleRetryRelease, slotsForRetries } from './retry-placement.js';
+import { grantCredit, grantCreditBeforeNewTasks, resolveDeadlock } from './streaming-results.js';
 import { taskError } from './task-errors.js';
-import { TaskSender, type TaskSenderConfig } from './task-sender.js';
-import { TimeoutMonitor, type TimeoutMonitorConfig } from './timeout-monitor.js';
-
-const NO_CHILDREN =
-  'a stream with payload cannot have child tasks, because they have no message: return them, and publish them in onOutcome';
-
-export interface DispatcherConfig extends PlanConfig, TimeoutMonitorConfig, TaskSenderConfig {
-  /** Takes back up to `count` unstarted tasks; see `Crew.revokeUnstarted`. */
-  revokeUnstarted(worker: WorkerId, count: number): Revoked | undefined;
-  /** Reports how many workers the current tasks could use. */
-  setWantedWorkers(workers: number): void;
-  /** Reports the workers that wait for a consumer; see `Crew.setHeldWorkers`. */
-  setHeldWorkers?(count: number, isStarving: boolean): boolean;
-  warn?(message: string): void;
-  readonly serializer?: PoolSerializer | undefined;
-  readonly checkClones?: CloneCheck | undefined;
-  /** Called after each round of events: tasks may have been queued or settled, or a feed may be over. */
-  changed(): void;
-}
+import { cancel, enqueue, enqueueCall, fail, recordFailure, restore, settleCancelled } from './task-lifecycle.js';
+import { movingSize, TaskStream, zeroCounters } from './task-stream.js';
+import { Watchdog } from './timeouts.js';
+import type { CallSettings, DispatcherConfig, StreamConfig, StreamHandlers, TaskCounters } from './types.js';
+import { onReturned, rebalance, revoke } from './work-stealing.js';
+import { WorkerLeases } from './worker-leases.js';
 
 /**
- * Executes the commands that `plan` returns and gives it the current time. It makes no decisions itself, and it
- * processes events strictly one after another.
+ * Moves tasks from their sources to the workers, and outcomes from the workers to their sinks.
+ *
+ * It works in rounds: apply the inputs, assign tasks, then call the sinks and sources. User code may call back at any
+ * point. Such an input waits for the next round, so the accounts never change in the middle of a step.
  */
 export class Dispatcher {
-  /** Below this class, all values are encoded. A worker of threads.js brings a serializer, before it gets a task. */
-  serializer: PoolSerializer | undefined;
-  private readonly feeds = new Map<number, FeedPorts>();
-  private events: PlanEvent[] = [];
-  private busy = false;
-  private readonly held = new HeldWorkers();
-  /** The user was told that the pool is held, and a worker still is. */
-  private hasWarned = false;
-  private readonly planner: Planner;
-  private readonly config: DispatcherConfig;
-  private readonly timeouts: TimeoutMonitor;
-  private readonly sender: TaskSender;
-  private readonly retries: RetryTimers;
-  private readonly wakeUp: DeadlineTimer;
-  private readonly rules: AnswerRules = {
-    retryAfter: (task, thrown) =>
-      this.sender.hasRefused(task) ? undefined : this.feeds.get(task.feed)?.retryAfter(task, thrown),
-    isInDoubt: ({ feed }) => this.config.watch?.doubter !== undefined && this.feeds.get(feed)?.keepsFailures === true,
-    marks: (parent, values) => {
-      const ports = this.feeds.get(parent.feed);
-      if (ports?.payload) throw new OptionError('payload', ports.payload, NO_CHILDREN);
-      return ports?.marks?.(values);
-    },
-  };
+  /** The counts of the streams that have closed, by the name of their solver. */
+  readonly closedCounters: Map<string | undefined, TaskCounters> = new Map();
+  private readonly state: DispatchState;
+  private readonly watchdog: Watchdog;
+  private readonly changed: () => void;
+  private inputs: (() => void)[] = [];
+  private isRunning = false;
+  private deferredRound: Promise<void> | undefined;
+  /** Set once tasks that have not started are to be cancelled. */
+  private cancelsUnstarted: { readonly reason: unknown } | undefined;
 
   constructor(config: DispatcherConfig) {
-    this.config = config;
-    this.serializer = config.serializer;
-    this.planner = new Planner(config);
-    this.timeouts = new TimeoutMonitor(config, this);
-    this.sender = new TaskSender(config, this.timeouts, this);
-    this.retries = new RetryTimers(config.clock, (tasks) => this.apply({ type: 'retries-due', tasks }));
-    this.wakeUp = new DeadlineTimer(config.clock, () => void this.apply({ type: 'woken' }));
+    this.state = new DispatchState(config, (input) => this.post(input));
+    this.watchdog = new Watchdog(this.state);
+    this.changed = config.changed;
   }
 
-  /** The current dispatch state, read-only. */
-  get state(): PlanView {
-    return this.planner.state;
+  get streams(): ReadonlyMap<StreamId, Readonly<TaskStream>> {
+    return this.state.streams;
   }
 
-  /** True if no event is pending, every task has its outcome and no source can deliver more. */
+  /** Number of tasks that the pool runs at a time. */
+  get slots(): number {
+    return this.state.slots;
+  }
+
+  get queueCapacity(): number {
+    return this.state.queueCapacity;
+  }
+
+  get queued(): number {
+    const { totals, dirty } = this.state;
+    return dirty.reduce((sum, stream) => sum + stream.queued - stream.counted.queued, totals.queued);
+  }
+
+  get isPaused(): boolean {
+    return this.state.isPaused;
+  }
+
+  /** Whether every task is settled, and no source can deliver more. */
   get isQuiet(): boolean {
-    return this.events.length === 0 && isQuiet(this.state);
+    return this.inputs.length === 0 && this.state.streams.size === 0;
   }
 
-  /** True if a worker still holds an abandoned lease, for example that of a cancelled task. */
-  get hasAbandoned(): boolean {
-    return hasAbandoned(this.state);
-  }
-
-  /** True if a worker holds a task. */
+  /** Whether a worker holds a task, even an abandoned one. */
   get hasLeases(): boolean {
-    return hasLeases(this.state);
+    return this.state.load > 0;
   }
 
-  /** Returns what travels to the worker. @throws what the options `payload` and `serializer` throw */
-  payloadOf({ feed, value, moved }: Task): unknown {
-    const payload = this.feeds.get(feed)?.payload;
-    // What is moved must not be copied. Its task travels alone.
-    return (moved ? encodeWith : encodeToKeep)(this.serializer, payload ? payload(value) : value, this.config);
+  get hasAbandoned(): boolean {
+    return this.state.workers.some(({ abandoned }) => abandoned.size > 0);
   }
 
-  open(config: FeedConfig, ports: FeedPorts): void {
-    this.feeds.set(config.id, ports);
-    if (ports.check) this.rules.refusal ??= this.refusal.bind(this);
-    this.config.watch?.opened(config);
-    this.apply({ type: 'feed-opened', feed: config });
+  /** Whether an abandoned task in this worker keeps a key locked. */
+  holdsKeys(worker: WorkerId): boolean {
+    return this.state.worker(worker)?.holdsKeys ?? false;
   }
 
-  /**
-   * Processes an event. Events that arise while commands are executed are queued, and processed together afterwards.
-   */
-  apply(event: PlanEvent): void {
-    this.events.push(event);
-    this.flush();
+  open(config: StreamConfig, handlers: StreamHandlers): void {
+    const { state } = this;
+    const stream = new TaskStream(config, handlers, state);
+    state.streams.set(stream.id, stream);
+    state.ready.register(stream);
+    if (config.kind === 'calls') state.callStreams.push(stream);
+    if (!this.closedCounters.has(config.solver)) this.closedCounters.set(config.solver, zeroCounters());
+    state.observers.opened(config.id, config.solver, config.kind === 'calls');
+    this.update(stream.id, noop);
   }
 
-  /** Processes an event that calls for no decision, at once. */
-  record(note: PlanNote): void {
-    this.planner.record(note);
+  /** Queues the values that a source has delivered. */
+  push(id: StreamId, values: readonly unknown[]): void {
+    const stream = this.state.streams.get(id);
+    if (!stream) return;
+    const { handlers } = stream;
+    let marks: readonly Marks[] | undefined;
+    try {
+      marks = handlers.marks?.(values);
+    } catch (error) {
+      return handlers.fatal(error, values);
+    }
+    // A broker's message may refer to its whole connection, so only its serialized payload is measured.
+    if (!handlers.payload) {
+      // A source that meets a large task delivers at once, so the last one is the best sample.
+      const bytes = estimateBytes(values.at(-1));
+      stream.sampledTaskBytes = movingSize(
+        stream.sampledTaskBytes,
+        stream.unsettled + stream.unreleased,
+        bytes,
+        values.length,
+      );
+    }
+    // This cannot wait for the round, because a synchronous source would go on meanwhile.
+    if (demand(this.state, stream) < 0) stream.requested -= handlers.source.revokeCredits?.() ?? 0;
+    this.update(id, () => {
+      stream.requested = Math.max(0, stream.requested - values.length);
+      if (stream.acceptsTasks) enqueue(this.state, stream, values, marks);
+    });
   }
 
-  /** Records whether any worker is starting. A retry may wait for it. */
+  /** Queues the task of a `run()` call. Its index is the number of earlier calls in the stream. */
+  call(id: StreamId, value: unknown, settings: CallSettings): void {
+    const { state } = this;
+    const stream = state.streams.get(id);
+    if (!stream?.acceptsTasks) return;
+    if (this.isRunning || stream.batchSize === 1 || stream.inFlight === 0 || state.hasFreeSlot)
+      return this.update(id, () => stream.acceptsTasks && enqueueCall(state, stream, value, settings));
+    // No worker could start the task now, so the calls of this turn can share a round and a message.
+    state.now = state.clock.now();
+    enqueueCall(state, state.touch(stream), value, settings);
+    this.deferredRound ??= Promise.resolve().then(() => {
+      this.deferredRound = undefined;
+      this.post(noop);
+    });
+  }
+
+  /** Delivers outcomes that a journal has stored in an earlier run. */
+  restore(id: StreamId, restored: Restored): void {
+    this.update(id, (stream) => stream.acceptsTasks && restore(this.state, stream, restored));
+  }
+
+  /** No more tasks will come. The stream closes when all are settled. */
+  endInput(id: StreamId): void {
+    this.update(id, (stream) => {
+      stream.phase = 'ended';
+    });
+  }
+
+  /** Closes the source and finishes its tasks. With `makesRoom`, none of them waits for `resultCapacity`. */
+  drain(id: StreamId, makesRoom: boolean): void {
+    this.update(id, (stream) => {
+      if (makesRoom) stream.resultCapacity += stream.unsettled;
+      this.closeSource(stream);
+    });
+  }
+
+  /** Closes the source and cancels all unsettled tasks. */
+  cancel(id: StreamId, reason: unknown): void {
+    const { state } = this;
+    this.update(id, (stream) => {
+      const inFlight =
+        stream.inFlight > 0 ? state.workers.flatMap(({ tasks }) => tasks.filter(({ feed }) => feed === id)) : [];
+      cancel(state, stream, [...stream.queue.clear(), ...stream.parked.keys(), ...inFlight], reason);
+      this.closeSource(stream);
+      stream.phase = 'ended';
+    });
+  }
+
+  /** Cancels calls and their child tasks. */
+  cancelCalls(id: StreamId, indices: readonly number[], reason: unknown): void {
+    this.update(id, (stream) => {
+      const tasks = indices.flatMap((index) => [...(stream.cancellable?.get(index) ?? [])]);
+      cancel(this.state, stream, tasks, reason);
+    });
+  }
+
+  /** Cancels the tasks that wait for a worker, unless the pool is paused. The stream stays open. */
+  cancelQueued(id: StreamId, reason: unknown): void {
+    this.update(id, (stream) => this.isPaused || settleCancelled(this.state, stream, stream.queue.clear(), reason));
+  }
+
+  /** The consumer has taken results from the result buffer. A negative count occupies places. */
+  consumed(id: StreamId, count: number): void {
+    this.update(id, (stream) => stream.consume(count, this.state.now));
+  }
+
+  /** Changes the number of outcomes without a result that wait for the consumer. */
+  outcomesPending(id: StreamId, change: number): void {
+    this.update(id, (stream) => {
+      stream.pendingOutcomes += change;
+      if (change < 0) stream.recordCompletions(-change, this.state.now);
+    });
+  }
+
+  /** Cancels every task that has not started, now and from now on. */
+  cancelUnstarted(reason: unknown): void {
+    const { state } = this;
+    this.post(() => {
+      this.cancelsUnstarted ??= { reason };
+      for (const worker of state.workers) revoke(state, worker, worker.load);
+      for (const stream of state.streams.values()) state.touch(stream);
+    });
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.post(() => {
+      this.state.isPaused = isPaused;
+    });
+  }
+
+  setRate(rate: Rate | undefined): void {
+    const { state } = this;
+    this.post(() => {
+      if (rate && state.rateLimiter) state.rateLimiter.rate = rate;
+      else state.rateLimiter = rate && new RateLimiter(rate);
+      // Prefetched tasks would start regardless of the rate.
+      if (rate) for (const worker of state.workers) revoke(state, worker, worker.load - state.concurrency);
+    });
+  }
+
+  resize(maxWorkers: number): void {
+    const { state } = this;
+    this.post(() => {
+      state.slots = maxWorkers * state.concurrency;
+      for (const stream of state.streams.values()) state.touch(stream);
+    });
+  }
+
+  /** Sets the serializer that a threads.js worker expects, unless the pool has one. */
+  setDefaultSerializer(serializer: PoolSerializer | undefined): void {
+    this.state.serializer ??= serializer;
+  }
+
+  addGate(gate: DispatchGate): void {
+    this.state.gates = [...this.state.gates, gate];
+  }
+
+  removeGate(gate: DispatchGate): void {
+    this.state.gates = this.state.gates.filter((each) => each !== gate);
+  }
+
+  addWorker(id: WorkerId, ignoresAbort: boolean): void {
+    const { state } = this;
+    this.post(() => {
+      const worker = new WorkerLeases(id, ignoresAbort, state.options.recycle.afterTasks ?? Infinity);
+      state.workers = [...state.workers, worker].sort((a, b) => a.id - b.id);
+    });
+  }
+
+  receive(id: WorkerId, frame: UpFrame): void {
+    const { state } = this;
+    this.post(() => {
+      const worker = state.worker(id);
+      if (!worker) return;
+      worker.lastFrameAt = state.now;
+      if (frame.type === 'outcomes') onOutcomes(state, worker, frame);
+      else if (frame.type === 'parts') onParts(state, worker, frame);
+      else if (frame.type === 'progress') onProgress(state, worker, frame);
+      else if (frame.type === 'emits') worker.closable.add(frame.lease);
+      else if (frame.type === 'returned') {
+        worker.revocation = frame.isPart ? 'pending' : 'none';
+        worker.pingedAt = undefined;
+        onReturned(state, worker, frame.leases);
+      }
+    });
+  }
+
+  /** Gives a worker no more tasks. */
+  retireWorker(id: WorkerId): void {
+    this.post(() => {
+      const worker = this.state.worker(id);
+      if (worker?.phase === 'active') worker.phase = 'retiring';
+    });
+  }
+
+  /** Removes a worker that has stopped or, with `loss`, was lost while it ran the leases in `running`. */
+  removeWorker(id: WorkerId, loss?: Loss, running?: readonly RunningLease[]): void {
+    const { state } = this;
+    this.post(() => {
+      const worker = state.worker(id);
+      if (!worker) return;
+      worker.phase = 'terminating';
+      state.workers = state.workers.filter((each) => each !== worker);
+      onWorkerGone(state, worker, loss, running);
+    });
+  }
+
+  /** Records whether any worker is starting, because a retry may wait for it. */
   setWorkersStarting(isStarting: boolean): void {
-    this.record({ type: 'workers-starting', isStarting, at: this.now() });
+    const { state } = this;
+    state.startingSince = isStarting ? state.clock.now() : undefined;
+    // The round waits for a timer, so that a worker that has just become ready is added first.
+    if (!isStarting && state.retryLines.size + state.emitting.size > 0) state.timers.arm(state.clock.now(), false);
   }
 
-  /** Processes all events that `work` applies together. */
-  together(work: () => void): void {
-    const { busy } = this;
-    this.busy = true;
+  /** Applies all inputs that `work` causes in one round. Without `work`, it only asks for a round. */
+  transaction(work: () => void = noop): void {
+    const { isRunning } = this;
+    this.isRunning = true;
     try {
       work();
     } finally {
-      this.busy = busy;
+      this.isRunning = isRunning;
     }
-    this.flush();
+    this.post(noop);
   }
 
-  /** Processes the events that wait. */
-  private flush(): void {
-    if (this.busy || this.events.length === 0) return;
-    this.busy = true;
+  private update(id: StreamId, change: (stream: TaskStream) => void): void {
+    this.post(() => {
+      const stream = this.state.streams.get(id);
+      if (stream) change(this.state.touch(stream));
+    });
+  }
+
+  private post(input: () => void): void {
+    const { state } = this;
+    this.inputs.push(input);
+    if (this.isRunning) return;
+    this.isRunning = true;
     try {
-      while (this.events.length > 0) {
-        const { events } = this;
-        this.events = [];
-        for (const command of this.planner.plan(this.now(), events)) this.carryOut(command);
-      }
+      while (this.inputs.length > 0 || state.dirty.length > 0) this.runRound();
     } finally {
-      this.busy = false;
+      this.isRunning = false;
     }
-    this.timeouts.disarmIfIdle();
-    if (this.wakeUp.isArmed && !this.mayNeedWakeUp) this.wakeUp.disarm();
-    this.sizeCrew();
-    this.config.changed();
+    const { load } = state;
+    state.timers.arm(state.wakeAt, load === 0);
+    this.watchdog.arm(load === 0);
+    const waiting = Math.min(state.totals.ready + slotsForRetries(state), state.startsAllowed);
+    state.control.setWantedWorkers(Math.ceil((load + waiting) / state.concurrency));
+    this.changed();
   }
 
-  /** Asks for the workers that the tasks could use, and for a spare one for each that waits for a consumer. */
-  private sizeCrew(): void {
-    const { held, config, planner, state } = this;
-    const before = held.count;
-    held.update(planner);
-    const holder = held.newHolder(state);
-    if (holder !== undefined) return this.apply({ type: 'holds-pool', feed: holder });
-    const { count, isStarving, blocksRetry } = held;
-    const unusable = blocksRetry ? state.workers.size : count;
-    config.setWantedWorkers(Math.max(planner.wantedWorkers, isStarving ? unusable + 1 : 0));
-    const isStuck = count + before > 0 && config.setHeldWorkers?.(count, isStarving) && isStarving;
-    const canAddWorker = !isStuck && !(blocksRetry && state.startingSince === undefined);
-    if (canAddWorker !== state.canAddWorker) {
-      if (!canAddWorker) return this.apply({ type: 'no-spare-worker' });
-      this.record({ type: 'can-add-worker' });
-    }
-    if (isStuck && !this.hasWarned) config.warn?.(held.describe(state));
-    this.hasWarned = count > 0 && (this.hasWarned || isStuck === true);
+  private runRound(): void {
+    const { state, inputs } = this;
+    this.inputs = [];
+    state.now = state.clock.now();
+    state.wakeAt = Infinity;
+    state.timers.runDue(state.now);
+    for (const input of inputs) input();
+
+    if (state.retryLines.size > 0) releaseRetries(state);
+    for (const gate of state.gates)
+      gate.review(state.now, state.workers.length * state.concurrency, (task, cause) => this.failQueued(task, cause));
+    do {
+      for (const stream of state.dirty) this.prepare(stream);
+      assignTasks(state);
+    } while (this.grantLeftoverCredit() || rebalance(state));
+    if (state.emitting.size > 0) resolveDeadlock(state);
+    else state.deadlock = 'none';
+    if (state.retryLines.size > 0) scheduleRetryRelease(state);
+    for (const stream of state.dirty) this.replenish(stream);
+    state.dirty = [];
+    for (const gate of state.gates) state.wakeBy(gate.finish() ?? Infinity);
+
+    const { effects } = state;
+    state.effects = [];
+    for (const effect of effects) effect();
   }
 
-  /** Queues the values that the source of a feed has delivered. */
-  pulled(feed: StreamId, values: readonly unknown[]): void {
-    const ports = this.feeds.get(feed);
-    let marks: readonly KeyAndPriority[] | undefined;
-    try {
-      marks = ports?.marks?.(values);
-    } catch (error) {
-      // Without their marks the tasks cannot be scheduled, so the feed fails.
-      return ports?.fatal(error, values);
+  /** Brings a changed stream up to date before tasks are assigned. */
+  private prepare(stream: TaskStream): void {
+    const { state, cancelsUnstarted } = this;
+    if (cancelsUnstarted) {
+      const parked = [...stream.parked].filter(([, { reason }]) => reason !== 'signal').map(([task]) => task);
+      cancel(state, stream, [...stream.queue.clear(), ...parked], cancelsUnstarted.reason);
     }
-    const known = this.state.feeds.get(feed);
-    // A source that meets a large task delivers at once, so the last task counts.
-    const taskBytes = known?.byteLimit ? (ports?.sizeOf ?? estimateBytes)(values.at(-1)) : 0;
-    // The credits of the source were meant for smaller tasks.
-    const hasGrown = known && taskBytes > known.taskBytes && isLimitedByBytes(known, taskBytes);
-    const revoked = hasGrown ? ports?.source.revokeCredits?.() : undefined;
-    this.apply({
-      type: 'pulled',
-      feed,
-      values,
-      marks,
-      // Listed, so that they are not inherited from `Object.prototype`.
-      maxAttempts: undefined,
-      timeout: undefined,
-      transfer: undefined,
-      delay: undefined,
-      taskBytes,
-      revoked,
-      isPaged: ports?.source.isPaged,
-      at: this.now(),
+    stream.advance(state.now);
+    if (stream.streaming) grantCreditBeforeNewTasks(state, stream, stream.streaming);
+    updateReadiness(state, stream);
+  }
+
+  /** Gives running tasks the capacity that new ones have left. Returns whether that has ended a stream's turn. */
+  private grantLeftoverCredit(): boolean {
+    const { state } = this;
+    if (state.emitting.size === 0) return false;
+    const readyBefore = state.ready.size;
+    for (const stream of state.dirty) {
+      if (stream.streaming) grantCredit(state, stream, stream.streaming);
+      updateReadiness(state, stream);
+    }
+    return state.ready.size !== readyBefore;
+  }
+
+  /** Requests more tasks for a changed stream, or closes it if it is finished. */
+  private replenish(stream: TaskStream): void {
+    const { state } = this;
+    const { counted, queued, wakeAt } = stream;
+    const { ready } = stream.queue;
+    stream.isDirty = false;
+    state.totals.queued += queued - counted.queued;
+    state.totals.ready += ready - counted.ready;
+    counted.queued = queued;
+    counted.ready = ready;
+    state.timers.cancel(stream.timer);
+    stream.timer = wakeAt < Infinity ? state.timers.add(wakeAt, () => state.touch(stream)) : undefined;
+
+    if (stream.phase === 'ended' && stream.unsettled === 0) return this.close(stream);
+    const count = stream.phase === 'open' && stream.config.kind === 'stream' ? demand(state, stream) : 0;
+    if (count <= 0) return;
+    stream.requested += count;
+    state.effects.push(() => stream.handlers.source.request(count));
+  }
+
+  private closeSource(stream: TaskStream): void {
+    if (stream.phase !== 'open') return;
+    stream.phase = 'draining';
+    this.state.effects.push(() => {
+      // A source may deliver the tasks that it has already pulled while it closes.
+      stream.handlers.source.close();
+      this.endInput(stream.id);
     });
   }
 
-  answered(worker: WorkerId, frame: OutcomesFrame): void {
-    const ledger = this.state.workers.get(worker);
-    if (!ledger) return;
-    const decoded = this.serializer ? decodeValues(frame, this.serializer) : frame;
-    this.apply(decodeAnswer(ledger, decoded, this.rules, this.now()));
-  }
-
-  /** Delivers partial results. They do not settle their tasks, unless the serializer or the sink refuses one. */
-  parts(worker: WorkerId, { runs }: PartsFrame): void {
-    const at = this.now();
-    if (!this.rules.refusal && !this.serializer) return this.apply({ type: 'parts', worker, runs, at });
-    this.together(() => {
-      for (const [lease, from, values] of runs) {
-        const task = taskOf(this.state.workers.get(worker), lease);
-        if (!task) continue;
-        const taken: unknown[] = [];
-        let error: Error | undefined;
-        try {
-          for (const data of values) {
-            const value = decodeWith(this.serializer, data);
-            this.feeds.get(task.feed)?.check?.(task, value, undefined, true);
-            taken.push(value);
-          }
-        } catch (cause) {
-          error = taskError(task, cause);
-        }
-        this.apply({ type: 'parts', worker, runs: [[lease, from, taken]], at });
-        if (error) this.failRunning(worker, lease, task, error);
-      }
+  private close(stream: TaskStream): void {
+    const { state } = this;
+    const sums = this.closedCounters.get(stream.config.solver) as TaskCounters;
+    for (const name of Object.keys(sums) as (keyof TaskCounters)[]) sums[name] += stream.counters[name];
+    stream.phase = 'closed';
+    state.streams.delete(stream.id);
+    state.effects.push(() => {
+      state.observers.closed(stream.id);
+      stream.handlers.over(stream.counters);
     });
   }
 
-  /** Fails a task whose solver is still at work. It is stopped as if its time were over. */
-  private failRunning(worker: WorkerId, lease: LeaseId, task: Task, error: Error): void {
-    const at = this.now();
-    this.apply({
-      type: 'timed-out',
-      worker,
-      lease,
-      error,
-      retryAfterMs: undefined,
-      ranMs: at - task.leasedAt,
-      at,
-    });
-  }
-
-  /** Returns the error of a task if its sink cannot take what it gave: see `ResultSink.check`. */
-  private refusal(
-    task: Task,
-    result: unknown,
-    children: readonly unknown[] | undefined,
-    isPart: boolean,
-  ): Error | undefined {
-    try {
-      this.feeds.get(task.feed)?.check?.(task, result, children, isPart);
-      return undefined;
-    } catch (cause) {
-      return taskError(task, cause);
-    }
-  }
-
-  /** Passes on what a task reports, unless its attempt was given up. */
-  progress(worker: WorkerId, { lease, value }: ProgressFrame): void {
-    const task = taskOf(this.state.workers.get(worker), lease);
-    if (!task) return;
-    try {
-      const report = decodeWith(this.serializer, value);
-      this.callUserRule(task, (ports) => ports.progress?.(task, report));
-    } catch (cause) {
-      this.failRunning(worker, lease, task, taskError(task, cause));
-    }
-  }
-
-  /** Handles the loss of a worker. `cells` is the content of its lease block, if it had one. */
-  lost(worker: WorkerId, loss: Loss, cells: readonly RunningLease[] | undefined): void {
-    const running = cells && leasesByTag(this.state.workers.get(worker), cells);
-    this.apply({ type: 'worker-lost', worker, loss, running, at: this.now() });
-  }
-
-  /** Returns the retry delay in ms that the user's retry rule gives; undefined means no further attempt. */
-  retryAfter(task: Task, thrown: unknown): number | undefined {
-    return this.callUserRule(task, (ports) => ports.retryAfter(task, thrown));
-  }
-
-  private get mayNeedWakeUp(): boolean {
-    return this.state.wakeAt !== undefined || this.hasLeases;
-  }
-
-  private now(): number {
-    return this.config.clock.now();
-  }
-
-  /** Calls an option of the user for a task. If it throws, the feed fails with that error. */
-  private callUserRule<A>(task: Task, rule: (ports: FeedPorts) => A): A | undefined {
-    const ports = this.feeds.get(task.feed);
-    try {
-      return ports && rule(ports);
-    } catch (error) {
-      ports?.fatal(error);
-      return undefined;
-    }
-  }
-
-  private carryOut(command: Command): void {
-    this.config.watch?.command(command);
-    switch (command.type) {
-      case 'lease':
-        return this.sender.send(command, this.feeds.get(command.feed));
-      case 'take-back': {
-        const { worker, count } = command;
-        const leases = this.config.revokeUnstarted(worker, count);
-        if (leases) this.apply({ type: 'taken-back', worker, leases, isUnnoticed: true, isPart: leases.isPart });
-        return;
-      }
-      case 'credit': {
-        const { worker, lease, until } = command;
-        return this.config.send(worker, { type: 'credit', lease, until }, undefined);
-      }
-      case 'abort': {
-        const { worker, leases } = command;
-        this.config.send(worker, { type: 'abort', leases, reason: encodeError(command.reason) }, undefined);
-        // All leases of one command have the same grace period.
-        const abandonment = this.state.workers.get(worker)?.abandoned.get(leases[0] as LeaseId);
-        if (abandonment) this.timeouts.arm(abandonment.at + abandonment.graceMs);
-        return;
-      }
-      case 'enqueued':
-        return this.feeds.get(command.feed)?.enqueued?.(command.parent, command.tasks);
-      case 'deliver': {
-        const { feed, worker, tasks, values, times } = command;
-        return this.consumed(feed, this.feeds.get(feed)?.deliver(worker, tasks, values, times));
-      }
-      case 'parts': {
-        const { feed, worker, task, values } = command;
-        this.held.watch(feed);
-        return this.consumed(feed, this.feeds.get(feed)?.parts(worker, task, values));
-      }
-      case 'ended':
-        return this.feeds.get(command.feed)?.ended(command.task);
-      case 'fail':
-        return this.feeds.get(command.feed)?.fail(command.task, command.last);
-      case 'fatal':
-        return this.feeds.get(command.feed)?.fatal(command.error);
-      case 'cancel':
-        return this.feeds.get(command.feed)?.cancel(command.tasks, command.reason);
-      case 'delay':
-      case 'retry':
-        return this.retries.wait(command.task, command.afterMs);
-      case 'doubt': {
-        const { task, last } = command;
-        const end = (reason?: Error): void => this.apply({ type: 'doubt-ended', task, reason });
-        const doubt = this.config.watch?.doubter?.doubt;
-        return doubt ? doubt(last.error, end) : end();
-      }
-      case 'postponed':
-        return;
-      case 'forget-retry':
-        return this.retries.forget(command.task);
-      case 'pull':
-        this.feeds.get(command.feed)?.source.request(command.count);
-        return this.apply({ type: 'asked', feed: command.feed });
-      case 'wake':
-        // To wake up in vain now and then costs less than a new timer for each batch.
-        return this.wakeUp.arm(command.at ?? Number.POSITIVE_INFINITY);
-      case 'close-source':
-        this.feeds.get(command.feed)?.source.close();
-        return this.apply({ type: 'source-ended', feed: command.feed });
-      case 'feed-over': {
-        const ports = this.feeds.get(command.feed);
-        this.feeds.delete(command.feed);
-        return ports?.over(command.counts);
-      }
-    }
-  }
-
-  /** Reports results that the consumer took synchronously. */
-  private consumed(feed: StreamId, count = 0): void {
-    if (count === 0) return;
-    if (this.planner.hasAmpleRoom(feed)) this.record({ type: 'consumed-at-once', feed, count });
-    else if (count > 0) this.apply({ type: 'consumed', feed, count });
+  private failQueued(task: Task, cause: unknown): boolean {
+    const stream = this.state.streams.get(task.feed);
+    if (!stream || stream.unconsumed >= stream.resultCapacity || !stream.queue.remove(task)) return false;
+    recordFailure(this.state, task, taskError(task, cause), 0, 0);
+    fail(this.state, task);
+    return true;
   }
 }

@@ -1,5 +1,6 @@
 import type { Task } from '../base/contract/task.js';
-import { TaskError, TaskTimeoutError } from '../base/errors/error-classes.js';
+import { TaskError, TaskTimeoutError, WorkerLostError } from '../base/errors/error-classes.js';
+import type { Loss } from '../workers/link/link.js';
 
 /** Creates the error of a failed attempt. It names the task and keeps the value that was thrown. */
 export function taskError(task: Task | undefined, cause: unknown): TaskError {
@@ -26,5 +27,18 @@ export function timeoutError(task: Task): TaskTimeoutError {
     task.value,
     attempt,
     timeout,
+  );
+}
+
+export function workerLostError(task: Task, loss: Loss): WorkerLostError {
+  const attempt = task.attempts + 1;
+  const detail = task.moved
+    ? 'which cannot run again: what it transferred went down with the worker'
+    : `${task.losses} of ${task.maxAttempts} lost workers`;
+  return new WorkerLostError(
+    `worker ${task.worker} ${loss.reason} while it ${task.moved ? 'had' : 'ran'} task ${task.index} (attempt ${attempt}, ${detail})`,
+    task.value,
+    attempt,
+    loss,
   );
 }

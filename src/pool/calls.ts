@@ -4,16 +4,15 @@ import { type Observable, type SchedulerLike, startWith, takeWhile, tap } from '
 import { captureContext } from '#platform';
 import type { FailedAttempt } from '../base/contract/outcome.js';
 import type { Source } from '../base/contract/source.js';
-import type { Marks, StreamId, Task, WorkerId } from '../base/contract/task.js';
+import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
 import { QueueFullError } from '../base/errors/error-classes.js';
 import { abortedBy, onAbort } from '../base/interop/abort-listeners.js';
 import { asGiven } from '../base/interop/pollution.js';
 import { NO_KEY } from '../base/task-marks.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { FeedPorts } from '../dispatch/feed-ports.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
-import { makeQueue } from '../dispatch/queue/make-queue.js';
 import { retryAfter } from '../dispatch/retry-policy.js';
+import type { StreamHandlers } from '../dispatch/types.js';
 import { type Caller, rejectCaller } from './caller-stack.js';
 import type { CheckedPoolOptions, CheckedTaskOptions } from './options/check-options.js';
 import { keyRulesOf } from './options/key-option-rules.js';
@@ -92,12 +91,12 @@ export class Calls {
   }
 
   endInput(): void {
-    for (const { id } of this.streams) this.pool.dispatcher.apply({ type: 'source-ended', feed: id });
+    for (const { id } of this.streams) this.pool.dispatcher.endInput(id);
   }
 
   cancel(reason: unknown): void {
-    const { dispatcher, clock } = this.pool;
-    for (const { id } of this.streams) dispatcher.apply({ type: 'feed-cancelled', feed: id, reason, at: clock.now() });
+    const { dispatcher } = this.pool;
+    for (const { id } of this.streams) dispatcher.cancel(id, reason);
   }
 
   /** Resolves when `maxQueue` allows another call. Waiters are released in order. */
@@ -142,7 +141,7 @@ export class Calls {
 }
 
 /** Passes calls to the dispatcher as one stream, and settles their promises with the outcomes. */
-class CallStream implements FeedPorts {
+class CallStream implements StreamHandlers {
   readonly id: StreamId;
   readonly solver: string | undefined;
   readonly source = NO_SOURCE;
@@ -170,51 +169,40 @@ class CallStream implements FeedPorts {
       {
         id: this.id,
         solver,
-        queue: makeQueue({ ranked: false, ordered: false, keyRules }, dispatcher.state),
-        onQueued:
-          reuse &&
-          ((task) => {
-            reuse.handed(task.value);
-            reuse.queued(task);
-          }),
-        maxUnsettled: 0,
+        kind: 'calls',
+        queue: { ranked: false, ordered: false, keyRules },
         resultCapacity: Infinity,
         maxAttempts: DEFAULT_MAX_ATTEMPTS,
         // Listed, so that they are not inherited from `Object.prototype`.
         resultBytes: undefined,
-        slots: undefined,
-        ordered: false,
         timeout: undefined,
         rerun: undefined,
-        hasTimeouts: true,
       },
       this,
     );
   }
 
   add(value: unknown, call: Call): void {
-    const { dispatcher, observers, clock } = this.pool;
+    const { dispatcher, observers } = this.pool;
     const { signal, key = NO_KEY, priority = 0, timeout, transfer, delay, maxAttempts, onProgress } = call.options;
     const index = this.nextIndex++;
     this.calls.set(index, call);
     this.owner.pending++;
     if (signal) this.cancelOnAbort(signal, index);
     observers.called(this.id, index);
-    dispatcher.apply({
-      type: 'pulled',
-      feed: this.id,
-      values: [value],
-      marks:
-        key !== NO_KEY || priority !== 0
-          ? [{ key, priority, timeout: undefined, transfer: undefined } as Marks]
-          : undefined,
+    dispatcher.call(this.id, value, {
+      marks: key !== NO_KEY || priority !== 0 ? { key, priority, timeout: undefined, transfer: undefined } : undefined,
       timeout,
       transfer,
       delay,
       maxAttempts,
       cancellable: signal !== undefined || onProgress !== undefined,
-      at: clock.now(),
     });
+  }
+
+  onQueued(task: Task): void {
+    this.reuse?.handed(task.value);
+    this.reuse?.queued(task);
   }
 
   deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): number {
@@ -270,7 +258,7 @@ class CallStream implements FeedPorts {
 
   private abort(indices: readonly number[], reason: unknown): void {
     this.reuse?.forget();
-    this.pool.dispatcher.apply({ type: 'tasks-cancelled', feed: this.id, indices, reason, at: this.pool.clock.now() });
+    this.pool.dispatcher.cancelCalls(this.id, indices, reason);
   }
 
   private reject(task: Task, error: unknown): void {

@@ -1,9 +1,9 @@
 // All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` checks that they import nothing else.
 
+export type { DispatchGate } from '../dispatch/dispatch-state.js';
 export type { Dispatcher } from '../dispatch/dispatcher.js';
-export type { DispatchGate, GateState } from '../dispatch/plan/model/dispatch-gate.js';
-export type { FeedView, WorkerView } from '../dispatch/plan/model/view.js';
 export { taskError } from '../dispatch/task-errors.js';
+export type { WorkerLeases } from '../dispatch/worker-leases.js';
 export { OrderedSink } from '../results/ordered-sink.js';
 export type { Consumer, ResultConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export { selectSolver } from '../worker/select-solver.js';

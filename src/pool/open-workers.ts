@@ -14,6 +14,7 @@ import { argumentsOf } from '../base/interop/foreign-solver.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
+import { DEFAULT_TIMEOUTS } from '../platform/default-timeouts.js';
 import { refusal } from '../platform/option-rules.js';
 import { Crew, type CrewEvents } from '../workers/crew.js';
 import type { OpenLink } from '../workers/link/link.js';
@@ -47,7 +48,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   const open = threadLinks({
     ...linkConfig,
     spread,
-    abortTimeoutMs: Math.min(options.grace, options.stopTimeout),
+    abortTimeoutMs: Math.min(options.grace ?? DEFAULT_TIMEOUTS.grace, options.stopTimeout),
     source: worker,
     thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
     startTimeout,

@@ -35,8 +35,7 @@ export interface StageEvents {
   failAll(error: unknown): void;
 }
 
-export interface CoreConfig
-  extends Pick<FeedsConfig, 'maxUnsettled' | 'queueBytes' | 'capacity' | 'sourceOptions' | 'now' | 'after'> {
+export interface CoreConfig extends Pick<FeedsConfig, 'sourceOptions' | 'now' | 'after'> {
   /** Where the workers are, unless they are in this process. */
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;
@@ -69,12 +68,10 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
     share(),
   );
   /** Number of tasks that the workers run at a time. The plan may not have seen its last change yet. */
-  private capacity: number;
   private readonly cloneRules: CloneRules;
 
   constructor(config: CoreConfig, assemble: (events: StageEvents) => PoolStages) {
     this.config = config;
-    this.capacity = config.capacity;
     this.throughput = new ThroughputMeter(config.now(), config.concurrency);
     this.cloneRules = { checkClones: config.sourceOptions.checkClones, remote: config.remote };
     this.stages = assemble(this);
@@ -83,7 +80,7 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
     const parts = { options, clock, dispatcher, observers, changed$: this.changed$, changed: () => this.changed() };
     this.calls = new Calls({
       ...parts,
-      slots: () => this.capacity,
+      slots: () => dispatcher.slots,
       newStreamId: () => this.feeds.newId(),
       rejection: () => this.shutdown.rejection(),
       checkSolver: (solver) => this.refuseSolver(solver),
@@ -116,11 +113,11 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
       outage: () => this.workers.presentOutage,
       isReady: () => crew.isReady,
       refusal: () => this.shutdown.rejection(),
-      hasQueued: () => this.queued > 0 && !dispatcher.state.paused,
+      hasQueued: () => this.queued > 0 && !dispatcher.isPaused,
       failCalls: (reason) => {
-        for (const { id: feed } of this.calls.streams) dispatcher.apply({ type: 'no-workers', feed, reason });
+        for (const { id: feed } of this.calls.streams) dispatcher.cancelQueued(feed, reason);
       },
-      failStreams: (error) => dispatcher.state.paused || this.feeds.cancelWaiting(error),
+      failStreams: (error) => dispatcher.isPaused || this.feeds.cancelWaiting(error),
       changed: () => this.changed(),
     });
     crew.start();
@@ -136,7 +133,7 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
   }
 
   get queued(): number {
-    return this.stages.dispatcher.state.totals.queued;
+    return this.stages.dispatcher.queued;
   }
 
   get unconsumed(): number {
@@ -156,14 +153,12 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
   }
 
   setLimit(limits: Limit): void {
-    const { config, stages } = this;
+    const { stages } = this;
     const { crew, dispatcher } = stages;
-    if ('rate' in limits) return dispatcher.apply({ type: 'rate-changed', rate: limits.rate });
-    const by = limits.size.max * config.concurrency - this.capacity;
-    this.capacity += by;
+    if ('rate' in limits) return dispatcher.setRate(limits.rate);
     // Workers that are too many retire first, or the plan would give them more tasks.
-    dispatcher.together(() => {
-      dispatcher.apply({ type: 'resized', by });
+    dispatcher.transaction(() => {
+      dispatcher.resize(limits.size.max);
       crew.resize(limits.size);
     });
   }
@@ -175,9 +170,9 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
     const { lostWorkers } = this.workers;
     const workers = membership.workerStatus();
     const rest = { closing, dropped: this.feeds.dropped, lostWorkers, lingering, workers };
-    const counts = statusOf(this.phase, dispatcher.state, (feed) => this.feeds.total(feed), rest);
+    const counts = statusOf(this.phase, dispatcher, (feed) => this.feeds.total(feed), rest);
     const { durations } = this;
-    const each = [...countsBySolver(dispatcher.state, this.solverNames)].map(
+    const each = [...countsBySolver(dispatcher, this.solverNames)].map(
       ([name, sum]) => [name, { ...sum, ...durations.of(name).read() }] as const,
     );
     const solvers = each.length > 0 && { solvers: Object.fromEntries(each) };
@@ -202,7 +197,7 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
   }
 
   setPaused(isPaused: boolean): void {
-    if (this.shutdown.state.step !== 'closing') this.stages.dispatcher.apply({ type: isPaused ? 'paused' : 'resumed' });
+    if (this.shutdown.state.step !== 'closing') this.stages.dispatcher.setPaused(isPaused);
   }
 
   /** Learns the solvers from the first worker, and refuses the streams and calls so far that ask for another one. */
@@ -210,14 +205,13 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
     const { config, stages } = this;
     const misfit = serializerMisfit(config.serializer, values);
     if (misfit) return this.failAll(misfit);
-    if (values.isThreadsJs) stages.dispatcher.serializer ??= registeredSerializer(config.spread);
+    if (values.isThreadsJs) stages.dispatcher.setDefaultSerializer(registeredSerializer(config.spread));
     if (this.solverNames) return;
     this.solverNames = offer ?? [];
     this.feeds.cancelRefused();
     for (const calls of this.calls.streams) {
       const refused = this.refuseSolver(calls.solver);
-      if (refused)
-        stages.dispatcher.apply({ type: 'feed-cancelled', feed: calls.id, reason: refused.error, at: config.now() });
+      if (refused) stages.dispatcher.cancel(calls.id, refused.error);
     }
   }
 

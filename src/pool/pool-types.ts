@@ -28,8 +28,9 @@ export interface FeedRequest {
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
   /** The option `payload`. May throw. */
   readonly payload?: ((value: unknown) => unknown) | undefined;
-  /** See `Stage.sizeOf`. */
-  readonly sizeOf?: ((value: unknown) => number) | undefined;
+  /** See `StreamConfig`. */
+  readonly retainsTasks?: boolean | undefined;
+  readonly ackConcurrency?: number | undefined;
   /** Where later stages pause the results. Absent if they are not emitted by an Observable. */
   readonly outlet?: Outlet | undefined;
   /** Present if the results are iterated over. */
@@ -40,8 +41,6 @@ export interface FeedRequest {
   readonly total?: number | undefined;
   readonly maxAttempts: number;
   readonly timeout: number | undefined;
-  /** The marks of a task may give it a time limit. */
-  readonly marksTimeouts?: boolean;
   /** Receives what a task reports. May throw. */
   readonly progress?: ((value: unknown, task: unknown) => void) | undefined;
   /** If undefined, a task may have only one result. */

@@ -119,9 +119,9 @@ export class Shutdown {
     this.endInput('closing');
     if (early && waiting === 'cancel') {
       streams.drain({ ...early, cancelsWaiting: true });
-      dispatcher.apply({ type: 'given-up', reason: early.cause });
+      dispatcher.cancelUnstarted(early.cause);
     }
-    dispatcher.apply({ type: 'resumed' });
+    dispatcher.setPaused(false);
   }
 
   /** Cancels all tasks and stops the workers. With `force`, they get no time to tear down. */

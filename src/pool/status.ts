@@ -12,8 +12,9 @@ import {
 } from 'rxjs';
 import type { Phase, PoolStatus, SolverStatus } from '../base/contract/pool-status.js';
 import type { StreamId } from '../base/contract/task.js';
-import type { PlanView, SolverLedger } from '../dispatch/plan/model/plan-state.js';
-import type { FeedView, View } from '../dispatch/plan/model/view.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import { type TaskStream, zeroCounters } from '../dispatch/task-stream.js';
+import type { TaskCounters } from '../dispatch/types.js';
 import { rxjsClock } from '../platform/clocks.js';
 import type { PlainStatus } from './metrics.js';
 
@@ -87,23 +88,24 @@ export const withText = (status: Omit<PoolStatus, 'toString'>): PoolStatus =>
 /** Adds up the counts of a pool's status. `totals` returns the number of tasks that was announced for a stream. */
 export function statusOf(
   phase: Phase,
-  state: PlanView,
+  state: Dispatcher,
   totals: (feed: StreamId) => number | undefined,
   rest: Pick<PlainStatus, 'closing' | 'dropped' | 'lostWorkers' | 'lingering' | 'workers'>,
 ): Omit<PlainStatus, 'queuedMs' | 'ranMs'> {
-  const sum = closedCounts(state);
+  const sum = closedCounts(zeroCounters());
+  for (const counters of state.closedCounters.values()) addCounters(sum, counters);
   let total: number | undefined = sum.pulled + sum.enqueued;
-  for (const feed of state.feeds.values()) {
+  for (const feed of state.streams.values()) {
     addFeed(sum, feed);
     // Calls have no scheduler.
-    const isKnown = !feed.sourceOpen || feed.draining || feed.maxUnsettled === 0;
-    const expected = isKnown ? feed.pulled : totals(feed.id);
+    const isKnown = feed.phase !== 'open' || feed.config.kind === 'calls';
+    const expected = isKnown ? feed.counters.pulled : totals(feed.id);
     total =
       total === undefined || expected === undefined
         ? undefined
-        : total + Math.max(expected, feed.pulled) + feed.enqueued;
+        : total + Math.max(expected, feed.counters.pulled) + feed.counters.enqueued;
   }
-  return { phase, paused: state.paused, ...sum, total, ...rest };
+  return { phase, paused: state.isPaused, ...sum, total, ...rest };
 }
 
 /** How many tasks are in each state. */
@@ -111,35 +113,38 @@ export type TaskCounts = Record<Exclude<keyof SolverStatus, 'queuedMs' | 'ranMs'
 
 /** Adds up the counts of each named solver. */
 export function countsBySolver(
-  { solvers, feeds }: PlanView,
+  { closedCounters, streams: feeds }: Dispatcher,
   offered: readonly string[] | undefined,
 ): Map<string, TaskCounts> {
-  const sums = new Map([...solvers].map(([name, ledger]) => [name, closedCounts(ledger)]));
+  const sums = new Map(
+    [...closedCounters].flatMap(([name, counters]) =>
+      name === undefined ? [] : [[name, closedCounts(counters)] as const],
+    ),
+  );
   if (sums.size === 0) return sums;
-  for (const feed of feeds.values()) if (feed.solver !== undefined) addFeed(sums.get(feed.solver) as TaskCounts, feed);
+  for (const feed of feeds.values())
+    if (feed.config.solver !== undefined) addFeed(sums.get(feed.config.solver) as TaskCounts, feed);
   // A name may have been used before it was known to be wrong.
   for (const name of sums.keys()) if (offered && !offered.includes(name)) sums.delete(name);
   return sums;
 }
 
-const closedCounts = ({ closedFeedCounts }: View<SolverLedger>): TaskCounts => ({
+const closedCounts = (closedFeedCounts: TaskCounters): TaskCounts => ({
   ...closedFeedCounts,
   queued: 0,
   inFlight: 0,
   waitingRetry: 0,
 });
 
-function addFeed(sum: TaskCounts, feed: FeedView): void {
-  sum.pulled += feed.pulled;
-  sum.enqueued += feed.enqueued;
-  const delayed = feed.delayed?.size ?? 0;
-  sum.queued += feed.queue.size + delayed;
+function addCounters(sum: TaskCounts, counters: TaskCounters): void {
+  for (const name of Object.keys(counters) as (keyof TaskCounters)[]) sum[name] += counters[name];
+}
+
+function addFeed(sum: TaskCounts, feed: Readonly<TaskStream>): void {
+  addCounters(sum, feed.counters);
+  sum.queued += feed.queued;
   sum.inFlight += feed.inFlight;
-  sum.waitingRetry += feed.waitingRetry.size - delayed;
-  sum.done += feed.done;
-  sum.failed += feed.failed;
-  sum.cancelled += feed.cancelled;
-  sum.retried += feed.retried;
+  sum.waitingRetry += feed.waitingRetry;
 }
 
 /** The status before anything has happened. */

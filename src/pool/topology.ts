@@ -8,7 +8,7 @@ import type { OpenLink } from '../workers/link/link.js';
 import { createCrew } from './open-workers.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { PoolEngine } from './pool-engine.js';
-import { dispatcherSettings, engineSettings } from './stage-settings.js';
+import { engineSettings } from './stage-settings.js';
 
 /**
  * Wires the stages of a pool, and starts its workers. `isOneOff`: the pool serves one run.
@@ -25,7 +25,7 @@ export function createPool(
   clock: SchedulerLike = wallClock,
   isOneOff = false,
 ): PoolEngine {
-  const observers = new ObserverHub(() => clock.now());
+  const observers = new ObserverHub();
   if (channels) observers.add(channels(options.name, captureContext()));
   const settings = engineSettings(options, clock);
   return new PoolEngine(settings, (engine) => {
@@ -35,13 +35,14 @@ export function createPool(
     const crew = createCrew(options, open, clock, engine.workers, isOneOff);
     // Dispatch: pulls tasks from the schedulers, hands them to the crew, and gives their outcomes to the results.
     const dispatcher = new Dispatcher({
-      ...dispatcherSettings(options, clock, crew),
-      watch: observers,
-      setHeldWorkers: (count, isStarving) => crew.setHeldWorkers(count, isStarving),
+      options,
+      clock,
+      observers,
+      workers: crew,
       changed: () => engine.changed(),
     });
     open.logs?.connect(engine.logs$, observers);
-    open.lingering?.connect(engine, crew, (worker) => dispatcher.state.workers.get(worker)?.leasesHoldingKeys.size);
+    open.lingering?.connect(engine, crew, (worker) => (dispatcher.holdsKeys(worker) ? 1 : 0));
     return { membership, crew, dispatcher, observers, lingering: open.lingering, warn };
   });
 }

@@ -49,11 +49,9 @@ export class WorkerEvents implements CrewEvents {
   }
 
   startCancelled(id: WorkerId): void {
-    const { dispatcher, membership } = this.pool.stages;
+    const { membership } = this.pool.stages;
     membership.removeWorker(id);
     this.expectWorkers();
-    // Retries may have been waiting for this worker.
-    if (dispatcher.state.avoiding.size > 0) dispatcher.apply({ type: 'woken' });
     this.pool.changed();
   }
 
@@ -73,17 +71,13 @@ export class WorkerEvents implements CrewEvents {
     if (frame.type === 'ready') {
       observers.workerReady(id);
       this.expectWorkers();
-      dispatcher.apply({ type: 'worker-ready', worker: id });
-    } else if (frame.type === 'parts') dispatcher.parts(id, frame);
-    else if (frame.type === 'progress') dispatcher.progress(id, frame);
-    else if (frame.type === 'returned')
-      dispatcher.apply({ type: 'taken-back', worker: id, leases: frame.leases, isPart: frame.isPart });
-    else if (frame.type === 'outcomes') {
+      dispatcher.addWorker(id, frame.ignoresAbort === true);
+    } else if (frame.type === 'outcomes') {
       membership.workerAnswered(id, frame.values.length, frame.ranMs);
-      dispatcher.answered(id, frame);
+      dispatcher.receive(id, frame);
     } else if (frame.type === 'stopped' && frame.error) {
       this.pool.shutdown.recordTeardownError(`worker ${id} failed in teardown`, decodeError(frame.error));
-    }
+    } else dispatcher.receive(id, frame);
   }
 
   lost(id: WorkerId, loss: Loss, running: readonly RunningLease[] | undefined): void {
@@ -94,18 +88,18 @@ export class WorkerEvents implements CrewEvents {
     stages.observers.workerLost(id, loss);
     if (stages.crew.isStopping)
       shutdown.recordTeardownError(`worker ${id} ${loss.reason} before it had stopped`, loss.cause);
-    stages.dispatcher.lost(id, loss, running);
+    stages.dispatcher.removeWorker(id, loss, running);
   }
 
   retiring(id: WorkerId): void {
-    this.pool.stages.dispatcher.apply({ type: 'worker-retiring', worker: id });
+    this.pool.stages.dispatcher.retireWorker(id);
   }
 
   workerExited(id: WorkerId, replaced: boolean): void {
     const { dispatcher, membership } = this.pool.stages;
     if (replaced) membership.removeWorker(id);
     this.expectWorkers();
-    dispatcher.apply({ type: 'worker-gone', worker: id });
+    dispatcher.removeWorker(id);
   }
 
   outage(outage: Outage | undefined): void {

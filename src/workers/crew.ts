@@ -205,16 +205,17 @@ export class Crew {
   }
 
   /** Sends a frame to a worker. Throws, and sends nothing, if a value in the frame cannot be cloned. */
-  send(id: WorkerId, frame: DownFrame, transfer?: TransferList): void {
+  send(id: WorkerId, frame: DownFrame, transfer?: TransferList): number {
     const worker = this.workers.get(id);
-    if (!worker) return;
-    worker.link.send(frame, transfer);
+    if (!worker) return 0;
+    const bytes = worker.link.send(frame, transfer);
     worker.aborted?.sent(frame, transfer !== undefined);
-    if (frame.type !== 'tasks') return;
+    if (frame.type !== 'tasks') return 0;
     worker.inHand += frame.values.length;
     if (worker.link.collect) this.collectLater();
     this.lifecycle.report(worker);
     this.slotManager.recycleIfDue(worker);
+    return bytes;
   }
 
   /** Returns the leases that a worker has begun and not ended, or undefined if they are unknown. */
@@ -238,12 +239,12 @@ export class Crew {
     this.slotManager.setWantedWorkers(count);
   }
 
-  /**
-   * Sets how many workers wait for a consumer. If other tasks find no worker, as many may be started beyond `max`.
-   * Returns true if all are held and no other is on its way.
-   */
-  setHeldWorkers(count: number, isStarving: boolean): boolean {
-    return this.slotManager.setHeldWorkers(count, isStarving);
+  /** Starts a worker beyond `max`, unless one is starting. Returns whether one is on its way. */
+  addSpare(): boolean {
+    if (!this.isStarting) this.slotManager.setHeldWorkers(this.workers.size + 1 - this.slotManager.limits.max, true);
+    this.slotManager.setWantedWorkers(this.workers.size + 1);
+    this.slotManager.setHeldWorkers(0, false);
+    return this.isStarting;
   }
 
   /**

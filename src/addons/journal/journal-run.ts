@@ -143,7 +143,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
 
   stored(tasks: readonly Task[]): void {
     // The pool must not request more messages while those that have waited are being passed on.
-    if (this.acknowledges) this.pool?.dispatcher.together(() => this.source?.stored(tasks));
+    if (this.acknowledges) this.pool?.dispatcher.transaction(() => this.source?.stored(tasks));
   }
 
   problem(message: string, cause?: unknown): JournalError {
@@ -322,7 +322,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     if (!found || found.calm > 0) return;
     const run = { ...pool, retried, nameOf: (task: Task) => names.describe(task), problem: this.problem.bind(this) };
     this.watch = new CrashWatch(run, this.crashes, found);
-    pool.dispatcher.record({ type: 'gate-added', gate: this.watch });
+    pool.dispatcher.addGate(this.watch);
   }
 
   private get identity(): Identity {

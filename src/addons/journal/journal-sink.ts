@@ -148,7 +148,7 @@ export class JournalSink implements ResultSink {
     const { taken } = this.run;
     const place = taken.count;
     const parts = this.takeParts(task, place);
-    const facts = attemptText(task.several?.worker ?? 0, Date.now(), undefined, task.attempts + 1);
+    const facts = attemptText(task.worker, Date.now(), undefined, task.attempts + 1);
     const { lines } = this;
     lines.clear();
     const isWritten = this.attempt(() => {

@@ -13,7 +13,7 @@ export class Heap<V> {
    * @param before - must be a total order
    * @param moved - called with the new position of a value, which `removeAt` needs; -1: the value was removed
    */
-  constructor(before: (a: V, b: V) => boolean, moved: (value: V, at: number) => void) {
+  constructor(before: (a: V, b: V) => boolean, moved: (value: V, at: number) => void = () => undefined) {
     this.before = before;
     this.moved = moved;
   }

@@ -8,7 +8,7 @@ export interface KeyRules {
   readonly fair: boolean;
 }
 
-/** Describes which queue a feed needs. */
+/** Describes which queue a stream needs. */
 export interface QueueKind {
   readonly ranked: boolean;
   /** Results are emitted in task order, so an overtaken task must keep a place among the buffered results. */
@@ -17,7 +17,7 @@ export interface QueueKind {
   readonly keyRules: KeyRules | undefined;
 }
 
-/** When the tasks of one plan were sent, in ms. They share this object, which is updated while they are sent. */
+/** When the tasks of one batch were sent, in ms. They share this object, which is updated after sending. */
 export interface SendTime {
   at: number;
 }
@@ -56,12 +56,12 @@ export interface TaskQueue {
   putBack(tasks: readonly Task[]): void;
   /** Takes up to `count` tasks that need at most `fresh` new places among the results. A suspect is taken alone. */
   take(count: number, fresh: number): Task[];
-  /**
-   * Begins or ends the rest of a key, or with `NO_KEY` of all tasks that have none. Meanwhile they are not `ready`.
-   */
-  rest?(key: unknown, isResting: boolean): void;
+  /** Holds back the tasks of a key, or with `NO_KEY` those without one, or releases them. */
+  setBackoff(key: unknown, isBackingOff: boolean): void;
+  /** Whether a task with this key is waiting. */
+  awaitsKey?(key: unknown): boolean;
   /** Called when tasks are settled, so that tasks that waited for them can go. */
-  settled(tasks: readonly Task[]): void;
+  settled?(tasks: readonly Task[]): void;
   /** Called for a task that had its outcome without being queued, so that no place is kept for it. */
   skip?(task: Task): void;
   /** Removes a waiting task in constant or logarithmic time. Returns false if it does not wait here. */

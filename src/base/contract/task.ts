@@ -29,19 +29,17 @@ export interface Marks extends KeyAndPriority {
   readonly transfer?: TransferList | undefined;
 }
 
-/** Progress of a task that gives several results. */
-export interface MultiResultState {
-  /** Worker that runs the current attempt. */
-  readonly worker: WorkerId;
-  readonly lease: LeaseId;
-  /** Number of results that the current attempt may send in total, and number of those received. */
-  readonly allowed: number;
-  readonly received: number;
+/** Progress of a task that streams its results. */
+export interface StreamingProgress {
+  /** Number of results that the current attempt may still send. */
+  credit: number;
+  /** Number of results that it has sent. */
+  received: number;
   /** Number of results that all attempts together have delivered. */
-  readonly delivered: number;
+  delivered: number;
 }
 
-/** A task on the main thread, from when it is pulled until it is settled. Only the plan changes it. */
+/** A task on the main thread, from when it is pulled until it is settled. Only the dispatcher changes it. */
 export interface Task extends KeyAndPriority {
   /** Unique in the pool, in pull order. */
   readonly id: number;
@@ -52,28 +50,30 @@ export interface Task extends KeyAndPriority {
   readonly seq: number;
   readonly value: unknown;
   /** Maximum running time of one attempt in ms; `undefined`: no limit. */
-  readonly timeout: number | undefined;
+  timeout: number | undefined;
   /** What is moved with it, so that it can be sent only once; `undefined` if all is copied. */
-  readonly moved: TransferList | undefined;
+  moved: TransferList | undefined;
+  /** A copy of what the `payload` option has returned for the current attempt. */
+  payload: { readonly value: unknown } | undefined;
   /** When the task was pulled or enqueued, or its delay was over, in ms of the pool's clock. */
-  readonly queuedAt: number;
+  queuedAt: number;
   /** When the current attempt was handed to a worker, in ms of the pool's clock. */
-  readonly leasedAt: number;
+  leasedAt: number;
   /** The worker that had the task last, and the lease there. The task may have come back since. -1: none yet. */
-  readonly worker: WorkerId;
-  readonly lease: LeaseId;
+  worker: WorkerId;
+  lease: LeaseId;
   /** Position in the queue that holds the task. Only that queue uses it. */
-  readonly place: number;
+  place: number;
   /** Number of attempts that ended in an error or with the loss of their worker. */
-  readonly attempts: number;
+  attempts: number;
   /** Number of attempts that ended with the loss of their worker. */
-  readonly losses: number;
-  /** Number of lost workers after which it fails. Only set if a call has a limit of its own; else that of the feed holds. */
-  readonly maxAttempts?: number;
+  losses: number;
+  /** Number of lost workers after which it fails. */
+  maxAttempts: number;
   /** The task may have crashed a worker, so it runs alone from now on. */
-  readonly suspect: boolean;
+  suspect: boolean;
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */
-  readonly history: readonly FailedAttempt[] | undefined;
+  history: readonly FailedAttempt[] | undefined;
   /** `undefined` until the task is known to give several results. */
-  readonly several: MultiResultState | undefined;
+  several: StreamingProgress | undefined;
 }

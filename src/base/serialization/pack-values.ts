@@ -1,7 +1,7 @@
 import type { TransferList } from '../contract/transfer-list.js';
 import { type CloneRoot, cloneError } from './clone-error.js';
 import { tagOf } from './clone-fault.js';
-import { encodeWith, keptBytes, type Serializer } from './serializer.js';
+import { encodeWith, type Serializer } from './serializer.js';
 import type { CloneRules, Packed } from './value-format.js';
 import { ValueReader } from './value-reader.js';
 import { ValueWriter } from './value-writer.js';
@@ -41,13 +41,6 @@ export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, ser
   } catch (thrown) {
     throw cloneError(root, value, thrown);
   }
-}
-
-/** Encodes a task that waits while others are encoded. Bytes that the serializer reuses may be anywhere in its data. */
-export function encodeToKeep(serializer: Serializer | undefined, task: unknown, rules: CloneRules): unknown {
-  const data = encodeWith(serializer, task);
-  if (data === task) return data;
-  return data instanceof Uint8Array ? keptBytes(data) : snapshot('task', data, rules);
 }
 
 /** A smaller buffer is copied faster than a message travels. */

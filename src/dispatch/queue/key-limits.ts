@@ -17,9 +17,9 @@ export class KeyLimits {
   /** Number of waiting tasks that the limits would let start now. */
   ready = 0;
   /** Keys of which no task may start. Whoever changes this must `update` their groups. */
-  readonly resting: Set<unknown> = new Set();
+  readonly backingOff: Set<unknown> = new Set();
   private throttled = 0;
-  private readonly groups = new Map<unknown, KeyGroup>();
+  readonly groups: Map<unknown, KeyGroup> = new Map();
   /** The attempts that count against a rate, oldest first: their keys, and their times. */
   private readonly started = new ArrayQueue<KeyGroup>();
   private readonly startedAt = new ArrayQueue<SendTime>();
@@ -82,7 +82,7 @@ export class KeyLimits {
       group.starts++;
       this.started.push(group);
       this.startedAt.push(sendTime);
-      // A feed can be served without having changed, and so without having caught up with the time.
+      // A stream can be served without having changed, and so without having caught up with the time.
       this.expire(sendTime.at);
     }
     this.update(group);
@@ -113,10 +113,10 @@ export class KeyLimits {
     const { concurrency, rate } = this.rules;
     const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
     const allowed = rate ? rate.limit - group.starts : waiting;
-    const isResting = this.resting.size > 0 && this.resting.has(group.key);
+    const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
     this.setReady(
       group,
-      isResting ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
+      isBackingOff ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
     );
     const isThrottled = waiting > 0 && allowed === 0;
     this.throttled += Number(isThrottled) - Number(group.isThrottled);

@@ -88,12 +88,16 @@ export class KeyedQueue implements TaskQueue, Offers {
     return taken;
   }
 
-  rest(key: unknown, isResting: boolean): void {
+  setBackoff(key: unknown, isBackingOff: boolean): void {
     const { limits } = this;
-    if (isResting) limits.resting.add(key);
-    else limits.resting.delete(key);
+    if (isBackingOff) limits.backingOff.add(key);
+    else limits.backingOff.delete(key);
     if (key !== NO_KEY) return limits.update(limits.groupOf(key));
     for (const { group } of this.entries.values()) if (group.key === NO_KEY) limits.update(group);
+  }
+
+  awaitsKey(key: unknown): boolean {
+    return this.limits.groups.get(key)?.first !== undefined;
   }
 
   settled(tasks: readonly Task[]): void {

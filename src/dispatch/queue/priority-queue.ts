@@ -5,28 +5,30 @@ import { TaskHeap } from './task-heap.js';
 import { TaskList } from './task-list.js';
 
 /**
- * Orders tasks by priority and age. A task overtakes newer tasks of a higher priority once it has waited one second
+ * Orders tasks by priority and age; without priorities, it is first in, first out.
+ *
+ * A task overtakes newer tasks of a higher priority once it has waited one second
  * longer for each level between them, so no task starves. A task that was put back keeps its rank.
  *
  * All tasks age at the same rate, so two tasks never change their order and none has to be moved.
  */
 export class PriorityQueue implements TaskQueue {
-  isResting = false;
+  private isBackingOff = false;
   /** New tasks that came in the order of their rank, as nearly all do. Sorting them into a heap would cost more. */
   private readonly line = new TaskList();
   /** Rank and id of the last task in `line`. */
   private lastRank = 0;
   private lastId = 0;
   /** New tasks that go before others that came earlier. */
-  private readonly overtaking = new TaskHeap(goesBefore);
-  private readonly putBackTasks = new TaskHeap(goesBefore);
+  private readonly overtaking = new TaskHeap(byPriority);
+  private readonly putBackTasks = new TaskHeap(byPriority);
 
   get size(): number {
     return this.line.size + this.overtaking.size + this.putBackTasks.size;
   }
 
   get ready(): number {
-    return this.isResting ? 0 : this.size;
+    return this.isBackingOff ? 0 : this.size;
   }
 
   get returned(): number {
@@ -53,6 +55,7 @@ export class PriorityQueue implements TaskQueue {
   }
 
   take(count: number, fresh: number): Task[] {
+    if (this.overtaking.size + this.putBackTasks.size === 0) return this.line.takeUpTo(Math.min(count, fresh));
     const taken: Task[] = [];
     let room = fresh;
     while (taken.length < count) {
@@ -67,12 +70,8 @@ export class PriorityQueue implements TaskQueue {
     return taken;
   }
 
-  rest(key: unknown, isResting: boolean): void {
-    if (key === NO_KEY) this.isResting = isResting;
-  }
-
-  settled(): void {
-    // Tasks do not wait for each other in this queue.
+  setBackoff(key: unknown, isBackingOff: boolean): void {
+    if (key === NO_KEY) this.isBackingOff = isBackingOff;
   }
 
   remove(task: Task): boolean {
@@ -81,7 +80,7 @@ export class PriorityQueue implements TaskQueue {
 
   clear(): Task[] {
     const tasks = [...this.putBackTasks.clear(), ...this.overtaking.clear(), ...this.line.takeUpTo(this.line.size)];
-    return tasks.sort((a, b) => (goesBefore(a, b) ? -1 : 1));
+    return tasks.sort((a, b) => (byPriority(a, b) ? -1 : 1));
   }
 
   /**
@@ -93,16 +92,16 @@ export class PriorityQueue implements TaskQueue {
     if (room <= 0) return this.putBackTasks;
     const overtaking = this.overtaking.peek();
     const inLine = this.line.peek();
-    const isOvertaken = overtaking !== undefined && (!inLine || goesBefore(overtaking, inLine));
+    const isOvertaken = overtaking !== undefined && (!inLine || byPriority(overtaking, inLine));
     const first = isOvertaken ? overtaking : inLine;
-    if (returned && (!first || goesBefore(returned, first))) return this.putBackTasks;
+    if (returned && (!first || byPriority(returned, first))) return this.putBackTasks;
     return isOvertaken ? this.overtaking : this.line;
   }
 }
 
 const rankOf = ({ priority, queuedAt }: Task): number => priority * LEVEL_MS - queuedAt;
 
-export function goesBefore(a: Task, b: Task): boolean {
+export function byPriority(a: Task, b: Task): boolean {
   const first = rankOf(a);
   const second = rankOf(b);
   return first === second ? a.id < b.id : first > second;

@@ -27,7 +27,7 @@ import { serializerRule } from '../../workers/check-worker.js';
 import { type KeyOptions, keyOptionRules, rateRule } from './key-option-rules.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
 
-type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'outageTimeout' | 'grace';
+type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'outageTimeout';
 
 const warnOfCloneLoss = (loss: string): void =>
   warn(
@@ -37,7 +37,7 @@ const warnOfCloneLoss = (loss: string): void =>
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
   Omit<PoolOptions, 'size' | 'recycle' | 'checkClones' | keyof CheckedNodeOptions>,
-  'spareWorkers' | 'concurrency' | 'queueCapacity' | 'batch' | 'name' | Times
+  'spareWorkers' | 'concurrency' | 'batch' | 'name' | Times
 > &
   KeyOptions &
   CheckedNodeOptions & {
@@ -76,7 +76,7 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   size: or(sizeRule, { min: defaults.size, max: defaults.size }),
   spareWorkers: or(whole(0), 16),
   concurrency: or(whole(1), 1),
-  queueCapacity: or(whole(1), 1024),
+  queueCapacity: or(whole(1)),
   queueBytes: or(byteCount),
   batch: or(
     need('"auto" or a whole number from 1', (given) => given === 'auto' || isWhole(given, 1)),
@@ -87,7 +87,7 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   stopTimeout: or(milliseconds, DEFAULT_TIMEOUTS.stopTimeout),
   idleTimeout: or(timeOrNever, 10_000),
   outageTimeout: or(timeOrNever, 5_000),
-  grace: or(nonNegativeMs, 1_000),
+  grace: or(nonNegativeMs),
   recycle: or(
     nested<CheckedPoolOptions['recycle']>({
       afterTasks: or(whole(1)),

@@ -9,7 +9,6 @@ import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { PoolClosedError, StreamCounts } from '../../base/errors/error-classes.js';
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
-import { makeQueue } from '../../dispatch/queue/make-queue.js';
 import { type EarlyEnd, incompleteError, interruptionWarning } from '../../quorum/early-end.js';
 import type { PoolMembership } from '../../quorum/pool-members.js';
 import type { MemberHandle } from '../../quorum/quorum-members.js';
@@ -17,15 +16,12 @@ import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
 import { NO_SOURCE } from '../calls.js';
 import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
 import { ReuseWatch } from '../reused-task-warning.js';
-import { type ByteLimitOptions, byteLimitOf } from './byte-limit.js';
 import { OutcomeRelay } from './outcome-relay.js';
 
 /** The parts of the pool that a feed uses. */
-export interface FeedPool extends ByteLimitOptions {
+export interface FeedPool {
   readonly dispatcher: Dispatcher;
   readonly membership: PoolMembership;
-  /** Maximum number of unsettled tasks that a feed requests from its source. */
-  readonly maxUnsettled: number;
   /** Limits for schedulers that run in threads of their own. */
   readonly sourceOptions: SourceStartOptions;
   now(): number;
@@ -109,11 +105,11 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   }
 
   get slots(): number {
-    return this.pool.capacity + this.pool.dispatcher.state.addedSlots;
+    return this.pool.dispatcher.slots;
   }
 
   get queueCapacity(): number {
-    return this.pool.maxUnsettled - this.pool.capacity;
+    return this.pool.dispatcher.queueCapacity;
   }
 
   get isLossy(): boolean {
@@ -129,7 +125,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   }
 
   get sizeOf(): Stage['sizeOf'] {
-    return this.request.sizeOf;
+    return this.request.payload && (() => this.pool.dispatcher.streams.get(this.id)?.taskBytes ?? 0);
   }
 
   get takesBatches(): boolean {
@@ -137,13 +133,13 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   }
 
   get vacancies(): number {
-    const feed = this.pool.dispatcher.state.feeds.get(this.id);
-    return feed ? (feed.slots ?? 0) - feed.inFlight - feed.queue.ready : 0;
+    const feed = this.pool.dispatcher.streams.get(this.id);
+    return feed ? this.slots - feed.inFlight - feed.queue.ready : 0;
   }
 
   get hasOutcomesTaken(): boolean {
-    const feed = this.pool.dispatcher.state.feeds.get(this.id);
-    return feed !== undefined && feed.done + feed.failed > feed.unconsumed + feed.untold;
+    const feed = this.pool.dispatcher.streams.get(this.id);
+    return feed !== undefined && feed.counters.done + feed.counters.failed > feed.unconsumed + feed.pendingOutcomes;
   }
 
   get isAborted(): boolean {
@@ -158,8 +154,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   /** What the stream waits for, apart from its tasks. */
   get awaited(): string | undefined {
     if (this.isDelivered || this.drainTimer) return `the scheduler of stream ${this.id}`;
-    const feed = this.pool.dispatcher.state.feeds.get(this.id);
-    return feed?.unconsumed === 0 && feed.untold === 0
+    const feed = this.pool.dispatcher.streams.get(this.id);
+    return feed?.unconsumed === 0 && feed.pendingOutcomes === 0
       ? undefined
       : `the consumer, deadLetters, onOutcome or processResult of stream ${this.id} to take its results`;
   }
@@ -208,7 +204,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   stopHead({ early, shared }: StopRequest): void {
     if (!this.opened) return;
     this.drain({ ...early, isWanted: true }, shared);
-    if (early.cancelsWaiting) this.pool.dispatcher.apply({ type: 'no-workers', feed: this.id, reason: early.cause });
+    if (early.cancelsWaiting) this.pool.dispatcher.cancelQueued(this.id, early.cause);
   }
 
   /** Tells downstream stages that the coming error is a cancellation, after which they must not finish their work. */
@@ -271,11 +267,11 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
 
   /** Called when the consumer takes results after they were delivered. */
   consumed(count: number): void {
-    this.pool.dispatcher.apply({ type: 'consumed', feed: this.id, count });
+    this.pool.dispatcher.consumed(this.id, count);
   }
 
   waiting(count: number): void {
-    this.pool.dispatcher.apply({ type: 'untold', feed: this.id, count });
+    this.pool.dispatcher.outcomesPending(this.id, count);
   }
 
   fatal(error: unknown): void {
@@ -363,11 +359,11 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   }
 
   pulled(tasks: readonly unknown[]): void {
-    this.pool.dispatcher.pulled(this.id, tasks);
+    this.pool.dispatcher.push(this.id, tasks);
   }
 
   restored(tasks: Restored): void {
-    this.pool.dispatcher.apply({ type: 'restored', feed: this.id, tasks, at: this.pool.now() });
+    this.pool.dispatcher.restore(this.id, tasks);
   }
 
   sourceFailed(error: unknown): void {
@@ -388,7 +384,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     if (isDraining) return this.closeSource();
     this.isAtEnd = true;
     this.reportSchedulerDone();
-    this.pool.dispatcher.apply({ type: 'source-ended', feed: this.id });
+    this.pool.dispatcher.endInput(this.id);
   }
 
   private startDispatch(source: Source, reuse: ReuseWatch | undefined): void {
@@ -396,28 +392,25 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     const { maxAttempts, timeout, rerun } = request;
     // Values that wait in the pool can no longer be dropped, so a lossy stream gets no more than the workers can run.
     const isLossy = this.isLossy && !request.queue.ranked;
-    const slots = Math.max(1, pool.capacity);
-    const queueLimit = isLossy ? 0 : source.upstream?.queueLimit || Infinity;
-    const resultCapacity = isLossy ? Math.min(slots, request.resultCapacity) : request.resultCapacity;
     pool.dispatcher.open(
       {
         id,
         solver: request.solver,
-        queue: makeQueue(request.queue, pool.dispatcher.state),
-        maxUnsettled: Math.min(slots + queueLimit, pool.maxUnsettled),
-        growsWithSlots: isLossy,
-        onQueued: reuse && ((task) => reuse.queued(task)),
-        byteLimit: byteLimitOf(pool, source, request.queue),
-        resultCapacity,
+        kind: 'stream',
+        queue: request.queue,
+        queueCapacity: source.upstream?.queueLimit || undefined,
+        isLossy,
+        retainsTasks: request.retainsTasks,
+        ackConcurrency: request.ackConcurrency,
+        resultCapacity: request.resultCapacity,
         resultBytes: request.resultBytes,
-        slots: pool.capacity,
         maxAttempts,
         timeout,
         rerun,
-        ordered: request.queue.ordered,
-        hasTimeouts: timeout !== undefined || request.marksTimeouts === true,
       },
-      new OutcomeRelay(this, source, request, sink),
+      Object.assign(new OutcomeRelay(this, source, request, sink), {
+        onQueued: reuse && ((task: Task) => reuse.queued(task)),
+      }),
     );
   }
 
@@ -427,7 +420,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
     if (this.source?.isSpent?.()) this.isAtEnd = true;
     this.reportSchedulerDone();
     const makesRoom = this.isDrained && this.request.reader !== undefined;
-    this.pool.dispatcher.apply({ type: 'feed-drained', feed: this.id, makesRoom });
+    this.pool.dispatcher.drain(this.id, makesRoom);
     if (!this.hasSourceEnded) this.stopper?.abort();
   }
 
@@ -444,8 +437,8 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
 
   private cancelTasks(reason: unknown): void {
     this.reportSchedulerDone();
-    const { dispatcher, now } = this.pool;
-    dispatcher.apply({ type: 'feed-cancelled', feed: this.id, reason, at: now() });
+    const { dispatcher } = this.pool;
+    dispatcher.cancel(this.id, reason);
   }
 
   private reportSchedulerDone(): void {

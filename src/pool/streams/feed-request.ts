@@ -3,7 +3,6 @@ import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource } from '../../base/contract/source.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
-import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import { markTasks } from '../../base/task-marks.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
@@ -107,7 +106,10 @@ export function streamFrom<T, R>(
       total,
       maxAttempts,
       timeout: typeof timeout === 'number' ? timeout : undefined,
-      marksTimeouts: timeoutOf !== undefined,
+      retainsTasks:
+        ordered || consumer.wanted === 'outcomes' || (options.processResult ?? options.onOutcome) !== undefined,
+      // What is written to `transform()` does not come from a broker that this stream could slow down.
+      ackConcurrency: scheduler && (options.onOutcome ?? payload) ? options.processConcurrency : undefined,
       progress: onProgress && ((value, task) => inContext(() => onProgress(value, task as T))),
       rerun: consumer.wanted === 'outcomes' || takesOneResult ? undefined : rerun,
       retryAfter: (task, thrown) => callInContext(inContext, () => retryAfter(retry, task, thrown)),
@@ -131,22 +133,14 @@ export function streamFrom<T, R>(
   };
 }
 
-function payloadRules(given: (value: unknown) => unknown): Pick<FeedRequest, 'payload' | 'sizeOf'> {
+function payloadRules(given: (value: unknown) => unknown): Pick<FeedRequest, 'payload'> {
   const payload = (value: unknown): unknown => {
     const part = given(value);
     if (!isThenable(part)) return part;
     part.then(undefined, () => undefined);
     throw refusal('payload', given, 'a function that returns no promise: await in the scheduler or in the solver');
   };
-  // A message may refer to its connection, with all that this holds.
-  const sizeOf = (value: unknown): number => {
-    try {
-      return estimateBytes(payload(value));
-    } catch {
-      return 0;
-    }
-  };
-  return { payload, sizeOf };
+  return { payload };
 }
 
 export function callInContext<A>(inContext: InContext, read: () => A): A {

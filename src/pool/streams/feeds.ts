@@ -79,7 +79,7 @@ export class Feeds {
 
   /** Cancels the streams whose tasks wait for a worker. */
   cancelWaiting(reason: unknown): void {
-    const { feeds } = this.config.dispatcher.state;
+    const feeds = this.config.dispatcher.streams;
     for (const feed of [...this.open.values()]) if (feeds.get(feed.id)?.queue.size) feed.cancel(reason);
   }
 

@@ -2,7 +2,7 @@ import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Source } from '../../base/contract/source.js';
 import type { KeyAndPriority, Task, WorkerId } from '../../base/contract/task.js';
 import type { StreamCounts } from '../../base/errors/error-classes.js';
-import type { FeedPorts } from '../../dispatch/feed-ports.js';
+import type { StreamHandlers } from '../../dispatch/types.js';
 import type { ResultSink } from '../../results/result-sink.js';
 import type { FeedRequest } from '../pool-types.js';
 
@@ -20,7 +20,7 @@ interface Listener {
  * Connects the dispatcher to one stream: it passes outcomes on to the sink and answers what the options say about a
  * task.
  */
-export class OutcomeRelay implements FeedPorts {
+export class OutcomeRelay implements StreamHandlers {
   readonly source: Source;
   readonly marks: ((values: readonly unknown[]) => readonly KeyAndPriority[]) | undefined;
   readonly timed: boolean;
@@ -40,20 +40,12 @@ export class OutcomeRelay implements FeedPorts {
     this.feed = feed;
   }
 
-  get solver(): string | undefined {
-    return this.request.solver;
-  }
-
   get keepsFailures(): boolean | undefined {
     return this.request.keepsFailures;
   }
 
   get payload(): FeedRequest['payload'] {
     return this.request.payload;
-  }
-
-  get sizeOf(): FeedRequest['sizeOf'] {
-    return this.request.sizeOf;
   }
 
   retryAfter(task: Task, thrown: unknown): number | undefined {

@@ -49,7 +49,7 @@ const POOL_DEFAULTS = {
   size: { min: 4, max: 4 },
   spareWorkers: 16,
   concurrency: 1,
-  queueCapacity: 1024,
+  queueCapacity: undefined,
   queueBytes: undefined,
   batch: 'auto',
   rate: undefined,
@@ -58,7 +58,7 @@ const POOL_DEFAULTS = {
   lingerTimeout: 30_000,
   idleTimeout: 10_000,
   outageTimeout: 5_000,
-  grace: 1_000,
+  grace: undefined,
   recycle: {
     afterTasks: undefined,
     afterMs: undefined,

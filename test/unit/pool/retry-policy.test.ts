@@ -13,6 +13,8 @@ const task = (attempts: number, losses = 0): Task => ({
   priority: 0,
   timeout: undefined,
   moved: undefined,
+  payload: undefined,
+  maxAttempts: 3,
   queuedAt: 0,
   leasedAt: 0,
   worker: -1,

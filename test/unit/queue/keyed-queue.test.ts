@@ -1,10 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/base/contract/task.js';
-import type { TaskQueue } from '../../../src/base/contract/task-queue.js';
-import { FifoQueue } from '../../../src/dispatch/queue/fifo-queue.js';
-import { makeQueue } from '../../../src/dispatch/queue/make-queue.js';
-import { PriorityQueue } from '../../../src/dispatch/queue/priority-queue.js';
+import { KeyedQueue } from '../../../src/dispatch/queue/keyed-queue.js';
 import { runs } from '../../support/property-runs.js';
 import { ids, taskOf } from './make-task.js';
 
@@ -12,15 +9,15 @@ const context = { now: 0, sendTime: { at: 0 }, passedOver: undefined };
 
 const keyed = (...keys: unknown[]): Task[] => keys.map((key, id) => taskOf({ id, key }));
 
-function queueOf(tasks: readonly Task[], kind: { ranked?: boolean; ordered?: boolean } = {}): TaskQueue {
+function queueOf(tasks: readonly Task[], kind: { ranked?: boolean; ordered?: boolean } = {}): KeyedQueue {
   const keyRules = { concurrency: 1, rate: undefined, fair: false };
-  const queue = makeQueue({ ranked: false, keyRules, ordered: false, ...kind }, context);
+  const queue = new KeyedQueue(keyRules, kind.ordered ?? false, context);
   for (const task of tasks) queue.push(task);
   return queue;
 }
 
 /** Returns the number of entries that a keyed queue keeps for its keys. */
-const keysIn = (queue: TaskQueue): number => Reflect.get(queue, 'limits').groups.size;
+const keysIn = (queue: KeyedQueue): number => Reflect.get(queue, 'limits').groups.size;
 
 describe('a queue with keys', () => {
   test('gives out one task of each key at a time, in the order they came', () => {
@@ -201,14 +198,5 @@ describe('a queue with keys whose results are to come in order', () => {
       }),
       runs(300),
     );
-  });
-});
-
-describe('the queue that is made', () => {
-  test('is the one that the options need', () => {
-    const none = { ranked: false, keyRules: undefined, ordered: false };
-    expect(makeQueue(none, context)).toBeInstanceOf(FifoQueue);
-    expect(makeQueue({ ...none, ordered: true }, context)).toBeInstanceOf(FifoQueue);
-    expect(makeQueue({ ...none, ranked: true }, context)).toBeInstanceOf(PriorityQueue);
   });
 });

@@ -12,6 +12,8 @@ export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task 
   priority: 0,
   timeout: undefined,
   moved: undefined,
+  payload: undefined,
+  maxAttempts: 3,
   queuedAt: 0,
   leasedAt: 0,
   worker: -1,

@@ -68,12 +68,6 @@ describe('a queue with priorities', () => {
     expect(taken(queue)).toEqual([3]);
   });
 
-  test('does nothing when a task is settled', () => {
-    const queue = queueOf(ranked(0, 0));
-    queue.settled();
-    expect(queue.size).toBe(1);
-  });
-
   test('behaves as a sorted list would', () => {
     const operation = fc.oneof(
       fc.record({ kind: fc.constant('push' as const), priority: fc.integer({ min: -3, max: 3 }), ms: fc.nat(1500) }),

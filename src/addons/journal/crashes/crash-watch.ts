@@ -1,7 +1,7 @@
 import { warn } from '#platform';
 import type { LeaseId, StreamId, Task } from '../../../base/contract/task.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
-import type { Dispatcher, DispatchGate, FeedView, GateState, WorkerView } from '../../../pool/extension.js';
+import type { Dispatcher, DispatchGate, WorkerLeases } from '../../../pool/extension.js';
 import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';
 import { beatTime, type CrashFile } from './crash-file.js';
 
@@ -22,7 +22,7 @@ export interface WatchRun {
 }
 
 interface Batch {
-  readonly worker: WorkerView;
+  readonly worker: WorkerLeases;
   readonly first: LeaseId;
   readonly tasks: readonly Task[];
   /** When it was handed out, in ms of the pool's clock. */
@@ -61,9 +61,9 @@ export class CrashWatch implements DispatchGate {
     this.maxWaitMs = Math.min(LONGEST_MS, WATCH_MS + 2 * Math.max(0, Date.now() - (evidence.beganAt ?? 0)));
   }
 
-  review({ now, workers, concurrency }: GateState, fail: (task: Task, cause: unknown) => boolean): void {
+  review(now: number, slots: number, fail: (task: Task, cause: unknown) => boolean): void {
     this.now = now;
-    this.slots = workers.size * concurrency;
+    this.slots = slots;
     const task = this.guilty;
     this.guilty = undefined;
     if (!task) return;
@@ -91,7 +91,7 @@ export class CrashWatch implements DispatchGate {
     return 0;
   }
 
-  leased(worker: WorkerView, first: LeaseId, tasks: readonly Task[]): void {
+  leased(worker: WorkerLeases, tasks: readonly Task[]): void {
     const [task] = tasks;
     if (task?.feed !== this.run.feed) return;
     const isCareful = this.evidence.careful > 0;
@@ -99,25 +99,22 @@ export class CrashWatch implements DispatchGate {
     if (this.isOver) return;
     if (!this.hasBegun) this.note({ beganAt: Date.now() });
     this.hasBegun = true;
-    this.batches.push({ worker, first, tasks, at: this.now });
+    this.batches.push({ worker, first: task.lease, tasks, at: this.now });
     const isAlone = isCareful && this.batches.length === 1;
     this.note({ alone: isAlone ? this.run.nameOf(task) : undefined, leasedAt: beatTime() });
+    this.save();
   }
 
-  finish(state: GateState): number | undefined {
+  finish(): number | undefined {
     const { dispatcher } = this.run;
-    const feed = state.feeds.get(this.run.feed);
+    const feed = dispatcher.streams.get(this.run.feed);
     if (!feed) return undefined;
-    if (this.isChanged) {
-      const open = this.batches.reduce((sum, { tasks }) => sum + tasks.length, 0);
-      this.file.write(this.hasBegun ? { ...this.evidence, open } : this.evidence);
-      this.isChanged = false;
-    }
+    this.save();
     const { length } = this.batches;
-    this.batches = this.batches.filter((batch) => this.keeps(batch, feed, state.workers.has(batch.worker.id)));
+    this.batches = this.batches.filter((batch) => this.keeps(batch, feed.parked));
     if (this.evidence.careful <= 0 && this.evidence.suspect) this.acquit();
-    // A task counts as running until its outcome is stored, which comes after this plan. A huge result can kill too.
-    if (this.batches.length < length) dispatcher.apply({ type: 'woken' });
+    // A task counts as running until its outcome is stored, which comes after this round. A huge result can kill too.
+    if (this.batches.length < length) dispatcher.transaction();
     if (this.isOver && length === 0) this.leave();
     if (feed.queue.size === 0) return undefined;
     if (this.guilty) return this.now + BEAT_MS;
@@ -127,7 +124,14 @@ export class CrashWatch implements DispatchGate {
   }
 
   leave(): void {
-    this.run.dispatcher.record({ type: 'gate-removed', gate: this });
+    this.run.dispatcher.removeGate(this);
+  }
+
+  private save(): void {
+    if (!this.isChanged) return;
+    const open = this.batches.reduce((sum, { tasks }) => sum + tasks.length, 0);
+    this.file.write(this.hasBegun ? { ...this.evidence, open } : this.evidence);
+    this.isChanged = false;
   }
 
   /** Number of tasks that may run at a time, while they are run with care. */
@@ -142,12 +146,12 @@ export class CrashWatch implements DispatchGate {
   }
 
   /** Returns whether a batch is still watched, and counts it if not. */
-  private keeps({ worker, first, tasks, at }: Batch, feed: FeedView, hasWorker: boolean): boolean {
+  private keeps({ worker, first, tasks, at }: Batch, parked: ReadonlyMap<Task, unknown>): boolean {
     const { careful, alone, suspect } = this.evidence;
-    const isOpen = hasWorker && tasks.some((_, i) => worker.openLeases[first + i - worker.firstOpenLease]);
+    const isOpen = tasks.some((_, i) => worker.find(first + i) ?? worker.abandoned.has(first + i));
     if (isOpen && (careful <= 0 || this.now < at + this.maxWaitMs)) return true;
     this.note({ alone: undefined });
-    if (feed.waitingRetry.has(tasks[0] as Task)) return false;
+    if (parked.has(tasks[0] as Task)) return false;
     this.settled++;
     this.note({ careful: Math.max(0, careful - 1) });
     if (suspect && alone === suspect.name) this.acquit();

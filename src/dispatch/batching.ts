@@ -1,0 +1,170 @@
+// How many tasks share a message, and how that message is built.
+
+import type { Task } from '../base/contract/task.js';
+import { cloneError } from '../base/serialization/clone-error.js';
+import { snapshot } from '../base/serialization/pack-values.js';
+import { encodeWith, keptBytes } from '../base/serialization/serializer.js';
+import { encodeError } from '../base/wire/encode-error.js';
+import type { TasksFrame } from '../base/wire/worker-frames.js';
+import { maxUnsettled, resultsPerSlot } from './backpressure.js';
+import type { DispatchState } from './dispatch-state.js';
+import { movingSize, type TaskStream } from './task-stream.js';
+import { awaitsCredit, type WorkerLeases } from './worker-leases.js';
+
+/** Target running time of a batch: long enough to amortize its message, and too short for a person to notice. */
+export const BATCH_MS = 8;
+/** The same without shared memory, where tasks cannot be revoked from behind one that blocks its thread. */
+const IRREVOCABLE_BATCH_MS = 2;
+/** Less work than this is not worth splitting among workers. */
+const MIN_BATCH_MS = 0.1;
+const MAX_BATCH_BYTES = 256 * 1024;
+const MAX_BATCH_SIZE = 1024;
+/** Number of measured tasks that weigh as much as all tasks before them. */
+const SMOOTHING_TASKS = 32;
+
+const targetMs = ({ sharesMemory }: DispatchState): number => (sharesMemory ? BATCH_MS : IRREVOCABLE_BATCH_MS);
+
+/** Updates the estimated running time of a task. The batch size follows it, and at most doubles, like TCP slow start. */
+export function recordRunTime(state: DispatchState, stream: TaskStream, ranMs: number, count: number): void {
+  const measured = ranMs / count;
+  const estimate = stream.taskMs ?? measured;
+  let weight = count / (count + SMOOTHING_TASKS);
+  // The first tasks run code that is not compiled yet, so faster ones replace their time at once.
+  if (measured < estimate)
+    weight = state.sharesMemory && stream.counters.done <= SMOOTHING_TASKS ? 1 : Math.max(weight, 0.25);
+  // One slow task says little about the next, but an oversized batch that cannot be revoked is too costly to risk.
+  else if (!state.sharesMemory && measured >= 4 * estimate) weight = 1;
+  stream.taskMs = estimate + (measured - estimate) * weight;
+  const limit = Math.min(
+    targetMs(state) / stream.taskMs,
+    MAX_BATCH_BYTES / stream.taskBytes,
+    resultsPerSlot(state, stream),
+  );
+  stream.batchSize = Math.max(1, Math.floor(Math.min(limit, MAX_BATCH_SIZE, 2 * stream.batchSize)));
+}
+
+/** Whether tasks of a stream may wait inside a worker, which hides the message round trip. */
+function allowsPrefetch(state: DispatchState, stream: TaskStream): boolean {
+  const { batch } = state.options;
+  // A rate counts from when a task is sent. Without shared memory, so does a timeout.
+  if (state.rateLimiter || stream.queue.startsAtOnce || (stream.hasTimeouts && !state.sharesMemory)) return false;
+  return (batch !== 'auto' && batch > 1) || (stream.taskMs ?? Infinity) < targetMs(state);
+}
+
+/** Whether a worker is expected to finish its tasks soon, so that more may wait behind them. */
+export function canQueueIn(state: DispatchState, worker: WorkerLeases): boolean {
+  if (worker.load === 0) return true;
+  // New tasks must not overtake revoked ones, nor wait in a worker that may have to be terminated.
+  if (worker.revocation !== 'none' || worker.abandoned.size > 0 || worker.isSuspended(state.concurrency)) return false;
+  const isShort = state.options.batch !== 'auto' || worker.taskMs < targetMs(state);
+  return isShort && state.now - worker.activeAt <= 2 * BATCH_MS;
+}
+
+/**
+ * Returns how many tasks to send to a worker now. It holds up to two batches: one runs, and one is prefetched.
+ *
+ * @param available - number of tasks that could start
+ */
+export function nextBatchSize(
+  state: DispatchState,
+  stream: TaskStream,
+  worker: WorkerLeases,
+  available: number,
+): number {
+  const { concurrency, workers, options } = state;
+  const { load } = worker;
+  const isPrefetch = load >= concurrency;
+  if (available === 1 && !isPrefetch) return 1;
+  const mayWait = allowsPrefetch(state, stream) && canQueueIn(state, worker);
+  const isPulling = stream.phase === 'open' && stream.config.kind === 'stream';
+  const fullSize = (options.batch === 'auto' ? stream.batchSize : options.batch) * concurrency;
+  // The tasks that a stream may hold have to make two batches for each worker.
+  const window = isPulling ? Math.min(maxUnsettled(state, stream), stream.resultCapacity) : Infinity;
+  const minSize = Math.ceil(Math.min(MIN_BATCH_MS / (stream.taskMs ?? MIN_BATCH_MS), window / 2));
+  const evenSize = Math.min(fullSize, Math.max(minSize, Math.ceil(window / (2 * workers.length))));
+  const size = options.batch === 'auto' ? evenSize : fullSize;
+  const count = Math.min(size, (mayWait ? Math.max(concurrency, 2 * size) : concurrency) - load);
+
+  if (isPrefetch) {
+    // Filling every small gap would break the stream into ever smaller batches.
+    if (2 * count <= size) return 0;
+    // Parked retries need a worker to become free, and running tasks need the result buffer.
+    if (state.retryLines.size > 0 || (stream.streaming && [...stream.streaming.tasks].some(awaitsCredit))) return 0;
+    // More tasks are worth waiting for only if they are sure to come. Callers may be waiting for their results.
+    const enough = isPulling ? evenSize / 2 : Math.min(evenSize / 2, load, minSize);
+    if (stream.phase === 'open') return available >= enough ? count : 0;
+  }
+  // Near the end of a stream, the rest is split so that all workers finish at about the same time.
+  const shares =
+    stream.phase === 'open' ? workers.filter((each) => each.load < concurrency).length : 2 * workers.length;
+  return Math.min(count, Math.max(minSize, Math.ceil(available / shares)));
+}
+
+/** Sends tasks that have their leases. A task that cannot be serialized fails alone. */
+export function sendBatch(state: DispatchState, stream: TaskStream, tasks: readonly Task[], credit: number): void {
+  const first = tasks[0] as Task;
+  const frame = tasksFrame(state, stream, tasks, credit);
+  try {
+    if (stream.handlers.payload || state.serializer)
+      for (const [at, task] of tasks.entries()) frame.values[at] = encodeTask(state, stream, task);
+    const bytesEach = state.control.send(first.worker, frame, first.moved) / tasks.length;
+    const held = stream.inFlight + stream.unreleased - tasks.length;
+    stream.serializedTaskBytes = movingSize(stream.serializedTaskBytes, held, bytesEach, tasks.length);
+  } catch (thrown) {
+    if (tasks.length > 1) {
+      for (const task of tasks) sendBatch(state, stream, [task], credit);
+      return;
+    }
+    if (!state.unsendable.has(first)) state.unsendable.set(first, cloneError('task', frame.values[0], thrown));
+    // The failure takes the task's way through the worker. So it keeps its order, and the event loop turns even if a
+    // broker redelivers the message at once.
+    state.control.send(first.worker, { ...frame, values: [undefined], refusal: encodeError(undefined) });
+  }
+}
+
+/** Applies `payload` and the serializer. Either may reuse its buffer for the next task, so the value is copied. */
+function encodeTask(state: DispatchState, { handlers }: TaskStream, task: Task): unknown {
+  if (task.payload) return task.payload.value;
+  if (state.unsendable.has(task)) throw state.unsendable.get(task);
+  try {
+    let value = encodeWith(state.serializer, handlers.payload ? handlers.payload(task.value) : task.value);
+    // A task that transfers something is sent alone, and must not be copied.
+    if (value !== task.value && !task.moved)
+      value = isPrivateBytes(value) ? keptBytes(value) : snapshot('task', value, state.options);
+    if (handlers.payload) task.payload = { value };
+    return value;
+  } catch (error) {
+    state.unsendable.set(task, error);
+    throw error;
+  }
+}
+
+const isPrivateBytes = (value: unknown): boolean => value instanceof Uint8Array && value.buffer instanceof ArrayBuffer;
+
+function tasksFrame(state: DispatchState, stream: TaskStream, tasks: readonly Task[], credit: number): TasksFrame {
+  const { id, lease } = tasks[0] as Task;
+  const values: unknown[] = tasks.slice();
+  let isConsecutive = true;
+  let hasReruns = false;
+  let timeout = Infinity;
+  for (let at = 0; at < tasks.length; at++) {
+    const task = tasks[at] as Task;
+    values[at] = task.value;
+    if (task.id !== id + at) isConsecutive = false;
+    if (task.attempts > 0 || task.several?.delivered) hasReruns = true;
+    if (task.timeout !== undefined) timeout = Math.min(timeout, task.timeout);
+  }
+  state.checkTimeoutsBy(state.now + timeout);
+  return {
+    type: 'tasks',
+    first: lease,
+    values,
+    ids: isConsecutive ? id : tasks.map((task) => task.id),
+    attempts: hasReruns ? tasks.map((task) => task.attempts + 1) : undefined,
+    skips: hasReruns ? tasks.map((task) => task.several?.delivered ?? 0) : undefined,
+    timed: timeout < Infinity || stream.handlers.timed || state.observers.wantsTimes,
+    credit,
+    carried: state.observers.carried(tasks),
+    solver: stream.config.solver,
+  };
+}

@@ -1,0 +1,148 @@
+import type { SchedulerLike } from 'rxjs';
+import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
+import type { QueueContext, SendTime } from '../base/contract/task-queue.js';
+import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import { FairQueue } from './fair-queue.js';
+import type { ObserverHub } from './observer-hub.js';
+import { RateLimiter } from './rate-limiter.js';
+import type { TaskStream } from './task-stream.js';
+import { TimerQueue } from './timer-queue.js';
+import type { DispatcherConfig, DispatchOptions, WorkerControl } from './types.js';
+import type { WorkerLeases } from './worker-leases.js';
+
+const DEFAULT_QUEUE_CAPACITY = 1024;
+
+/** Restricts which tasks start. After a crash, the journal uses a gate to find the task that killed the process. */
+export interface DispatchGate {
+  /**
+   * Called before tasks are assigned.
+   *
+   * @param fail - fails a queued task; returns false if it is not queued, or the result buffer is full
+   */
+  review(now: number, slots: number, fail: (task: Task, cause: unknown) => boolean): void;
+  /** Returns the maximum size of a batch that starts with this task. */
+  allowance(first: Task): number;
+  /** Called before a batch is sent. */
+  leased(worker: WorkerLeases, tasks: readonly Task[]): void;
+  /** Called after tasks were assigned. Returns when the gate needs the next round at the latest. */
+  finish(): number | undefined;
+}
+
+/** The state that the modules of the dispatcher share. */
+export class DispatchState implements QueueContext {
+  readonly options: DispatchOptions;
+  readonly clock: SchedulerLike;
+  readonly control: WorkerControl;
+  readonly observers: ObserverHub;
+  readonly concurrency: number;
+  readonly queueCapacity: number;
+  /** With shared memory, the pool sees which tasks are running, and can revoke the others from a blocked worker. */
+  readonly sharesMemory: boolean = typeof SharedArrayBuffer !== 'undefined';
+  serializer: PoolSerializer | undefined;
+  /** Number of tasks that the pool runs at a time: `size.max × concurrency`. */
+  slots: number;
+  isPaused = false;
+  rateLimiter: RateLimiter | undefined;
+  gates: readonly DispatchGate[] = [];
+
+  readonly streams: Map<StreamId, TaskStream> = new Map();
+  /** The streams that have changed in this round. No other stream is visited. */
+  dirty: TaskStream[] = [];
+  readonly ready: FairQueue = new FairQueue();
+  /** The streams with running tasks that have sent results. */
+  readonly emitting: Set<TaskStream> = new Set();
+  readonly callStreams: TaskStream[] = [];
+  /** Tasks in all queues, and those of them that do not wait for a key or a backoff. */
+  readonly totals = { queued: 0, ready: 0 };
+  nextTaskId = 0;
+  /** Tasks that could not be serialized, with the reason. */
+  readonly unsendable: WeakMap<Task, unknown> = new WeakMap();
+
+  /** The workers that have become ready, by ascending id. */
+  workers: readonly WorkerLeases[] = [];
+  /** When the set of starting workers last changed; undefined if it is empty. */
+  startingSince: number | undefined = undefined;
+  /** Lines of retries that are parked because they avoid a worker. */
+  readonly retryLines: Map<string, { readonly avoided: WorkerLeases; readonly tasks: Set<Task> }> = new Map();
+  /** `unresolved`: no spare worker could be started. `reported`: the user was warned of that. */
+  deadlock: 'none' | 'unresolved' | 'reported' = 'none';
+
+  /** The time of the current round, in ms of `clock`. */
+  now = 0;
+  sendTime: SendTime = { at: 0 };
+  passedOver: Task | undefined = undefined;
+  readonly timers: TimerQueue;
+  /** When the next round is needed at the latest. Each round computes it anew. */
+  wakeAt: number = Infinity;
+  /** When the timeouts must be checked next. */
+  checkTimeoutsAt: number = Infinity;
+  /** Calls of sinks and sources. They run at the end of a round, when the workers have their next tasks. */
+  effects: (() => void)[] = [];
+  /** Queues an input for the next round, and runs that unless one is running. */
+  readonly post: (input: () => void) => void;
+
+  constructor({ options, clock, workers, observers }: DispatcherConfig, post: DispatchState['post']) {
+    this.options = options;
+    this.clock = clock;
+    this.control = workers;
+    this.observers = observers;
+    this.post = post;
+    this.concurrency = options.concurrency;
+    this.queueCapacity = options.queueCapacity ?? DEFAULT_QUEUE_CAPACITY;
+    this.serializer = options.serializer;
+    this.slots = options.size.max * options.concurrency;
+    this.rateLimiter = options.rate && new RateLimiter(options.rate);
+    this.timers = new TimerQueue(clock, (at) => post(() => this.timers.runDue(at)));
+  }
+
+  /** Number of attempts that a pause and the rate limit allow to start now. */
+  get startsAllowed(): number {
+    return this.isPaused ? 0 : (this.rateLimiter?.remaining(this.now) ?? Infinity);
+  }
+
+  /** Whether a task would start now if there were a worker for it. */
+  get hasWaitingTask(): boolean {
+    return this.ready.size > 0 && this.startsAllowed > 0;
+  }
+
+  get hasFreeSlot(): boolean {
+    return this.workers.some((worker) => worker.load < this.concurrency && worker.acceptsTasks);
+  }
+
+  /** Whether there are more workers than `size` allows. */
+  get hasSpares(): boolean {
+    return this.workers.length * this.concurrency > this.slots;
+  }
+
+  /** Number of unanswered leases. */
+  get load(): number {
+    const { workers } = this;
+    let load = 0;
+    for (let at = 0; at < workers.length; at++) load += (workers[at] as WorkerLeases).load;
+    return load;
+  }
+
+  worker(id: WorkerId): WorkerLeases | undefined {
+    return this.workers.find((worker) => worker.id === id);
+  }
+
+  /** Returns the stream of an unsettled task. */
+  streamOf(task: Task): TaskStream {
+    return this.streams.get(task.feed) as TaskStream;
+  }
+
+  /** Marks a stream as changed. */
+  touch(stream: TaskStream): TaskStream {
+    if (!stream.isDirty) this.dirty.push(stream);
+    stream.isDirty = true;
+    return stream;
+  }
+
+  wakeBy(at: number): void {
+    if (at < this.wakeAt) this.wakeAt = at;
+  }
+
+  checkTimeoutsBy(at: number): void {
+    if (at < this.checkTimeoutsAt) this.checkTimeoutsAt = at;
+  }
+}

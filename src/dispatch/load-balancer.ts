@@ -1,0 +1,114 @@
+import type { Task } from '../base/contract/task.js';
+import { freeCapacity, isHead, nextTask } from './backpressure.js';
+import { canQueueIn, nextBatchSize, sendBatch } from './batching.js';
+import type { DispatchState } from './dispatch-state.js';
+import { byPriority } from './queue/priority-queue.js';
+import { avoids, parkRetry, workerForRetry } from './retry-placement.js';
+import { initialCredit } from './streaming-results.js';
+import type { TaskStream } from './task-stream.js';
+import type { WorkerLeases } from './worker-leases.js';
+
+/**
+ * Sends batches of the stream that has used the least time to the worker that holds the fewest tasks. If that stream
+ * has to wait for a free worker, so do all others: their prefetched tasks would keep the workers busy forever.
+ */
+export function assignTasks(state: DispatchState): void {
+  while (state.hasWaitingTask) {
+    const stream = state.touch(nextStream(state));
+    const task = nextTask(state, stream);
+    if (task && !assignBatch(state, stream, task)) return;
+    updateReadiness(state, stream);
+  }
+  if (state.rateLimiter && state.ready.size > 0 && !state.isPaused) state.wakeBy(state.rateLimiter.nextExpiry);
+}
+
+export function updateReadiness(state: DispatchState, stream: TaskStream): void {
+  state.ready.update(stream, nextTask(state, stream) !== undefined);
+}
+
+function nextStream({ ready, callStreams }: DispatchState): TaskStream {
+  const stream = ready.peek() as TaskStream;
+  if (ready.size === 1 || stream.config.kind !== 'calls') return stream;
+  // The calls of a solver with and without a key are two streams, but `priority` applies across both.
+  const twin = callStreams.find((other) => other !== stream && other.config.solver === stream.config.solver);
+  if (!twin || twin.queue.ready === 0) return stream;
+  const [own, rival] = [stream.queue.peek(1), twin.queue.peek(1)];
+  if (!own || !rival || rival.priority === own.priority || byPriority(own, rival)) return stream;
+  ready.passTurn(stream, twin);
+  return twin;
+}
+
+/** Returns false if the task has to wait. */
+function assignBatch(state: DispatchState, stream: TaskStream, first: Task): boolean {
+  const { queue, streaming } = stream;
+  let worker = leastLoadedWorker(state, first);
+  if (!worker) return false;
+  // `nextTask` has found a place for the head of an ordered stream, even if there is none for other tasks.
+  const free = freeCapacity(state, stream);
+  const isHeadOnly = free === 0 && isHead(stream, first);
+  const capacity = isHeadOnly ? 1 : free;
+  if (avoids(state, first, worker)) {
+    if (worker.load >= state.concurrency) return false;
+    const better = workerForRetry(state, first);
+    if (!better) {
+      state.passedOver = first;
+      parkRetry(state, queue.take(1, capacity)[0] as Task, worker);
+      state.passedOver = undefined;
+      return true;
+    }
+    worker = better;
+  }
+
+  const available = Math.min(queue.ready, streaming ? capacity : capacity + queue.returned);
+  let count = Math.min(nextBatchSize(state, stream, worker, available), available, worker.budget, state.startsAllowed);
+  if (isHeadOnly || stream.transferring > 0) count = Math.min(count, 1);
+  for (const gate of state.gates) count = Math.min(count, gate.allowance(first));
+  if (count <= 0) return false;
+
+  state.sendTime = { at: state.now };
+  const tasks = queue.take(count, capacity);
+  const target = worker;
+  const end = stream.counters.retried > 0 ? tasks.findIndex((task) => avoids(state, task, target)) : -1;
+  if (end > 0) queue.putBack(tasks.splice(end));
+  lease(state, stream, worker, tasks);
+  return true;
+}
+
+function leastLoadedWorker(state: DispatchState, task: Task): WorkerLeases | undefined {
+  const { workers, concurrency } = state;
+  // A suspect runs alone. What a task transfers cannot be revoked and is lost with its worker, so it must not wait.
+  let leastLoad = task.suspect ? 0.5 : task.moved ? concurrency - 0.5 : Infinity;
+  let best: WorkerLeases | undefined;
+  const mayUseIdle = !state.hasSpares || isBelowSize(state);
+  for (let at = 0; at < workers.length && leastLoad > 0; at++) {
+    const worker = workers[at] as WorkerLeases;
+    // A worker with an abandoned task may have to be terminated, so its free slots are used last.
+    const load = worker.abandoned.size > 0 ? Math.max(worker.load, concurrency - 0.5) : worker.load;
+    if (load >= leastLoad || !worker.acceptsTasks) continue;
+    if (load === 0 ? !mayUseIdle : load >= concurrency && !canQueueIn(state, worker)) continue;
+    best = worker;
+    leastLoad = load;
+  }
+  return best;
+}
+
+/** Spare workers stand in for suspended ones. They do not let more workers compute at a time than `size` allows. */
+function isBelowSize({ workers, concurrency, slots }: DispatchState): boolean {
+  const computing = workers.filter(
+    (worker) => worker.load > 0 && worker.isInService && !worker.isSuspended(concurrency),
+  );
+  return computing.length * concurrency < slots;
+}
+
+function lease(state: DispatchState, stream: TaskStream, worker: WorkerLeases, tasks: readonly Task[]): void {
+  state.ready.charge(stream, tasks.length);
+  stream.inFlight += tasks.length;
+  worker.add(tasks, state.now);
+  worker.taskMs = stream.taskMs ?? Infinity;
+  for (const gate of state.gates) gate.leased(worker, tasks);
+  for (const observer of state.observers.all) observer.started?.(worker.id, tasks, state.now);
+  sendBatch(state, stream, tasks, initialCredit(state, stream, tasks));
+  // Serializing can take a while, and rates count from when the worker can start.
+  state.now = state.sendTime.at = state.clock.now();
+  state.rateLimiter?.record(tasks.length, state.now);
+}

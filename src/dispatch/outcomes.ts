@@ -1,0 +1,298 @@
+// What happens to tasks when their worker answers or is lost.
+
+import type { LeaseId, Task } from '../base/contract/task.js';
+import { OptionError } from '../base/errors/error-classes.js';
+import { decodeWith } from '../base/serialization/serializer.js';
+import { decodeError, restMsOf } from '../base/wire/decode-error.js';
+import { type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
+import type { EncodedError, OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
+import type { Loss } from '../workers/link/link.js';
+import { recordRunTime } from './batching.js';
+import type { DispatchState } from './dispatch-state.js';
+import { useCredit } from './streaming-results.js';
+import { taskError, workerLostError } from './task-errors.js';
+import {
+  abort,
+  complete,
+  emitResults,
+  endAttempts,
+  endLease,
+  enqueueChildren,
+  fail,
+  failUnlessSignalled,
+  recordFailure,
+  requeue,
+  retry,
+  settleCancelled,
+  succeed,
+} from './task-lifecycle.js';
+import type { TaskStream } from './task-stream.js';
+import { revoke } from './work-stealing.js';
+import type { WorkerLeases } from './worker-leases.js';
+
+const NO_CHILDREN =
+  'a stream with payload cannot have child tasks, because they have no message: return them, and publish them in onOutcome';
+
+/** Settles the tasks of a frame in its order. Consecutive results of one stream are delivered together. */
+export function onOutcomes(state: DispatchState, worker: WorkerLeases, frame: OutcomesFrame): void {
+  const { leases, values } = frame;
+  const isConsecutive = typeof leases === 'number';
+  const tasks =
+    (isConsecutive && worker.closable.size === 0 && worker.removeOldest(leases, values.length)) ||
+    values.map((_, at) => endLease(state, worker, isConsecutive ? leases + at : (leases[at] as LeaseId)));
+  worker.activeAt = state.now;
+  if (worker.load < state.concurrency) worker.revocation = 'none';
+
+  const failed = frame.failed && new Set(frame.failed);
+  const ended = frame.ended && new Set(frame.ended);
+  const children = frame.children && new Map(frame.children);
+  let stream: TaskStream | undefined;
+  let from = 0;
+  for (let at = 0; at < tasks.length; at++) {
+    const task = tasks[at];
+    if (task?.feed !== stream?.id) {
+      if (stream) deliver(state, worker, frame, tasks, from, at);
+      stream = task && state.streamOf(task);
+      from = at;
+    }
+    if (!task || !stream) continue;
+    let settle: Settle | undefined;
+    if (failed?.has(at)) settle = thrownBySolver(state, task, values[at] as EncodedError);
+    else if (state.serializer || children || stream.handlers.check)
+      settle = accept(state, task, values, at, children?.get(at));
+    if (ended?.has(at)) settle ??= streamEnded(state, worker, task);
+    if (!settle) continue;
+    deliver(state, worker, frame, tasks, from, at);
+    from = at + 1;
+    const ranMs = frame.times?.[at] ?? frame.ranMs / values.length;
+    endAttempts(state, stream, [task], ranMs);
+    settle(ranMs);
+  }
+  if (stream) deliver(state, worker, frame, tasks, from, tasks.length);
+}
+
+/** Handles an outcome other than a single result. It is called once the results before it are delivered. */
+type Settle = (ranMs: number) => void;
+
+function deliver(
+  state: DispatchState,
+  worker: WorkerLeases,
+  frame: OutcomesFrame,
+  all: readonly (Task | undefined)[],
+  from: number,
+  to: number,
+): void {
+  if (from === to) return;
+  const isWhole = to - from === all.length;
+  const tasks = (isWhole ? all : all.slice(from, to)) as Task[];
+  const results = isWhole ? frame.values : frame.values.slice(from, to);
+  const stream = state.streamOf(tasks[0] as Task);
+  const times = frame.times?.slice(from, to);
+  const meanMs = frame.ranMs / all.length;
+  const ranMs = times ? times.reduce((sum, ms) => sum + ms) : meanMs * tasks.length;
+  endAttempts(state, stream, tasks, ranMs);
+  succeed(state, stream, tasks, results, times ?? meanMs, frame.bytes / all.length);
+  recordSuccess(state, worker, stream, ranMs, tasks.length);
+}
+
+function recordSuccess(
+  state: DispatchState,
+  worker: WorkerLeases,
+  stream: TaskStream,
+  ranMs: number,
+  count: number,
+): void {
+  worker.isHealthy = true;
+  worker.failedTasks = 0;
+  recordRunTime(state, stream, ranMs, count);
+}
+
+function streamEnded(state: DispatchState, worker: WorkerLeases, task: Task): Settle {
+  return (ranMs) => {
+    complete(state, task);
+    recordSuccess(state, worker, state.streamOf(task), ranMs, 1);
+  };
+}
+
+/** Decodes a result in place, lets the sink check it, and queues the child tasks. Returns a `Settle` if a step throws. */
+function accept(
+  state: DispatchState,
+  task: Task,
+  values: unknown[],
+  at: number,
+  encoded: unknown[] | undefined,
+): Settle | undefined {
+  const { handlers } = state.streamOf(task);
+  let children: unknown[] | undefined;
+  try {
+    children = encoded?.map((data) => decodeWith(state.serializer, data));
+    values[at] = decodeWith(state.serializer, values[at]);
+  } catch (cause) {
+    return (ranMs) => retryOrFail(state, task, taskError(task, cause), cause, ranMs);
+  }
+  try {
+    handlers.check?.(task, values[at], children, false);
+  } catch (cause) {
+    return (ranMs) => failWithoutRetry(state, task, cause, ranMs);
+  }
+  try {
+    if (children && handlers.payload) throw new OptionError('payload', handlers.payload, NO_CHILDREN);
+    if (children) enqueueChildren(state, task, children, handlers.marks?.(children));
+    return undefined;
+  } catch (error) {
+    return () => failStream(state, task, error);
+  }
+}
+
+function thrownBySolver(state: DispatchState, task: Task, encoded: EncodedError): Settle {
+  return (ranMs) => {
+    if (state.unsendable.has(task)) return failWithoutRetry(state, task, state.unsendable.get(task), ranMs);
+    const stream = state.streamOf(task);
+    const cause = decodeThrown(state, encoded);
+    const backoffMs = restMsOf(encoded);
+    if (backoffMs !== undefined) return backOff(state, task, cause, backoffMs, ranMs);
+    // Another task had corrupted the worker, so this failure does not count.
+    if (encoded[0]?.isExcused && task.maxAttempts > 1 && stream.canRerun(task)) return stream.queue.putBack([task]);
+    retryOrFail(state, task, taskError(task, cause), cause, ranMs);
+  };
+}
+
+function decodeThrown({ serializer }: DispatchState, encoded: EncodedError): unknown {
+  const [first] = encoded;
+  if (!serializer?.isThreadsJs || first?.kind !== 'value') return decodeError(encoded);
+  // threads.js throws what its serializer has made of an error.
+  try {
+    return decodeError([{ ...first, value: decodeWith(serializer, first.value) }, ...encoded.slice(1)]);
+  } catch (error) {
+    return error;
+  }
+}
+
+/** Asks the retry rule about an attempt that has ended in `thrown`. */
+export function retryOrFail(state: DispatchState, task: Task, error: Error, thrown: unknown, ranMs: number): void {
+  const stream = state.streamOf(task);
+  let delay: number | undefined;
+  try {
+    delay = stream.handlers.retryAfter(task, thrown);
+  } catch (ruleError) {
+    return failStream(state, task, ruleError);
+  }
+  recordFailure(state, task, error, ranMs);
+  if (delay === undefined || !stream.canRerun(task)) return failUnlessSignalled(state, task);
+  stream.counters.retried++;
+  retry(state, task, delay);
+}
+
+function failWithoutRetry(state: DispatchState, task: Task, cause: unknown, ranMs: number): void {
+  recordFailure(state, task, taskError(task, cause), ranMs);
+  fail(state, task);
+}
+
+/** Ends a stream because one of its options has thrown for a task. */
+function failStream(state: DispatchState, task: Task, error: unknown): void {
+  const stream = state.streamOf(task);
+  state.effects.push(() => stream.handlers.fatal(error));
+  settleCancelled(state, stream, [task], error);
+}
+
+/** Handles a `RetryAfterError`. It does not count as an attempt, and holds back all tasks with the same key. */
+function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, ranMs: number): void {
+  const stream = state.streamOf(task);
+  // Even a solver that always asks for 0 ms must let the event loop turn.
+  const delay = Math.max(1, ms);
+  if (stream.backOff(task.key, state.now + delay)) {
+    const hasSameKey = ({ feed, key }: Task): boolean => feed === task.feed && Object.is(key, task.key);
+    for (const worker of state.workers) if (worker.tasks.some(hasSameKey)) revoke(state, worker, worker.load);
+  }
+  if (!stream.canRerun(task)) return failWithoutRetry(state, task, cause, ranMs);
+  retry(state, task, delay, {
+    attempt: task.attempts + 1,
+    error: taskError(task, cause),
+    workerId: task.worker,
+    ranMs,
+  });
+}
+
+/** Delivers streamed results. A result that cannot be decoded or stored fails its task. */
+export function onParts(state: DispatchState, worker: WorkerLeases, { runs, bytes }: PartsFrame): void {
+  const bytesEach = bytes / runs.reduce((count, [, , values]) => count + values.length, 0);
+  for (const [lease, from, values] of runs) {
+    const task = worker.find(lease);
+    if (!task) continue;
+    const { handlers } = state.streamOf(task);
+    const results: unknown[] = [];
+    let failure: { readonly cause: unknown } | undefined;
+    try {
+      // Results that have arrived before are skipped.
+      for (let at = Math.max(0, (task.several?.received ?? 0) - from); at < values.length; at++) {
+        const result = decodeWith(state.serializer, values[at]);
+        handlers.check?.(task, result, undefined, true);
+        results.push(result);
+      }
+    } catch (cause) {
+      failure = { cause };
+    }
+    useCredit(state, task, results.length);
+    if (results.length > 0) emitResults(state, task, results, bytesEach);
+    if (failure) failRunning(state, worker, task, failure.cause);
+  }
+}
+
+export function onProgress(state: DispatchState, worker: WorkerLeases, { lease, value }: ProgressFrame): void {
+  const task = worker.find(lease);
+  if (!task) return;
+  const { handlers } = state.streamOf(task);
+  let report: unknown;
+  try {
+    report = decodeWith(state.serializer, value);
+  } catch (cause) {
+    return failRunning(state, worker, task, cause);
+  }
+  state.effects.push(() => {
+    try {
+      handlers.progress?.(task, report);
+    } catch (error) {
+      handlers.fatal(error);
+    }
+  });
+}
+
+function failRunning(state: DispatchState, worker: WorkerLeases, task: Task, cause: unknown): void {
+  abort(state, worker, [task], 'timeout', taskError(task, cause));
+  failWithoutRetry(state, task, cause, state.now - task.leasedAt);
+}
+
+/**
+ * Recovers the tasks of a worker that is gone.
+ *
+ * A task that was running is blamed: it loses an attempt and becomes a suspect, which runs alone. The others are
+ * requeued. If it is unknown what was running, all become suspects, and only a task that was alone is blamed. If the
+ * pool terminated the worker because of an abandoned task, none is.
+ */
+export function onWorkerGone(
+  state: DispatchState,
+  worker: WorkerLeases,
+  loss: Loss | undefined,
+  running: readonly RunningLease[] | undefined,
+): void {
+  const hasCrashed = loss !== undefined && !loss.forced;
+  for (const task of worker.tasks.splice(0)) {
+    const stream = state.streamOf(task);
+    const wasRunning = running ? running.some(({ tag }) => tag === tagOf(task.lease)) : worker.load === 1;
+    task.suspect ||= hasCrashed && (wasRunning || !running);
+    if (!loss || (stream.canRerun(task) && !(hasCrashed && wasRunning))) {
+      requeue(state, task);
+      continue;
+    }
+    const ranMs = Math.max(0, state.now - task.leasedAt);
+    task.losses++;
+    endAttempts(state, stream, [task], ranMs);
+    recordFailure(state, task, workerLostError(task, loss), ranMs);
+    if (task.losses >= task.maxAttempts || !stream.canRerun(task)) fail(state, task);
+    else {
+      stream.counters.retried++;
+      stream.queue.putBack([task]);
+    }
+  }
+  for (const lease of worker.abandoned.keys()) endLease(state, worker, lease);
+}

@@ -1,0 +1,125 @@
+// A broken worker fails at once, so it is always free and would get every attempt of a task. A retry therefore waits
+// for a worker on which it has not failed. Spark excludes executors for a task in the same way.
+
+import type { Task } from '../base/contract/task.js';
+import type { DispatchState } from './dispatch-state.js';
+import { failuresOn, park, unpark } from './task-lifecycle.js';
+import type { WorkerLeases } from './worker-leases.js';
+
+/** A retry waits for a better worker until that has finished nothing for this long, plus two average tasks. */
+const SHORT_WAIT_MS = 2_000;
+/** After two failures on a worker that is still failing, the wait grows by this for each task that has failed there. */
+const WAIT_PER_FAILED_TASK_MS = 10_000;
+/** The wait is finite because the tasks of the other workers may never end. */
+const MAX_WAIT_MS = 300_000;
+
+/**
+ * Returns how badly a worker suits a retry; 0 is best. What counts most is whether the task has failed on it; then,
+ * after two failures, whether the worker is unproven; then whether the last failure was there.
+ */
+function penalty(task: Task, worker: WorkerLeases): number {
+  const { history = [] } = task;
+  return (
+    (failuresOn(worker, task) > 0 ? 4 : 0) +
+    (history.length > 1 && !worker.isHealthy ? 2 : 0) +
+    (history.at(-1)?.workerId === worker.id ? 1 : 0)
+  );
+}
+
+/** Returns until when, at least, a task waits for a better worker than this one; 0 if there is none. */
+function avoidsUntil(state: DispatchState, task: Task, worker: WorkerLeases): number {
+  const { now, concurrency, startingSince } = state;
+  // A suspect needs an idle worker, and one with several slots may never be idle.
+  if (task.attempts === task.losses || (task.suspect && concurrency > 1)) return 0;
+  const own = penalty(task, worker);
+  if (own === 0) return 0;
+  const { taskMs = 0, config } = state.streamOf(task);
+  const failures = failuresOn(worker, task);
+  const seemsBroken = failures >= 2 && !worker.isHealthy;
+  let until =
+    failures > 0 && startingSince !== undefined ? startingSince + (seemsBroken ? MAX_WAIT_MS : SHORT_WAIT_MS) : 0;
+  for (const other of state.workers) {
+    // A worker that is being recycled stands for its replacement, and a suspended one for a spare worker.
+    const isSuspended = other.isSuspended(concurrency);
+    if (other.isInService && penalty(task, other) >= own) continue;
+    if (failures === 0 && (isSuspended || !other.isInService)) continue;
+    let waitMs = SHORT_WAIT_MS;
+    if (seemsBroken && failuresOn(other, task) === 0 && (!isSuspended || state.deadlock === 'none')) {
+      // A stream has to wait for its own tasks anyway.
+      const runsSameStream = config.kind === 'stream' && other.tasks.some(({ feed }) => feed === task.feed);
+      waitMs = runsSameStream ? MAX_WAIT_MS : Math.min(MAX_WAIT_MS, worker.failedTasks * WAIT_PER_FAILED_TASK_MS);
+    }
+    const activeAt = other.load === 0 && other.acceptsTasks ? now : other.activeAt;
+    until = Math.max(until, activeAt + waitMs + 2 * taskMs);
+    if (until > now) break;
+  }
+  return until;
+}
+
+export const avoids = (state: DispatchState, task: Task, worker: WorkerLeases): boolean =>
+  task.history !== undefined && avoidsUntil(state, task, worker) > state.now;
+
+const freeWorkers = ({ workers, concurrency }: DispatchState, { suspect }: Task): WorkerLeases[] =>
+  workers
+    .filter((worker) => worker.acceptsTasks && worker.load < (suspect ? 1 : concurrency))
+    .sort((a, b) => a.load - b.load);
+
+/** Returns a free worker that the task does not avoid. */
+export const workerForRetry = (state: DispatchState, task: Task): WorkerLeases | undefined =>
+  freeWorkers(state, task).find((worker) => !avoids(state, task, worker));
+
+/** Parks a task that was taken from its queue, so that the tasks behind it can use the worker that it avoids. */
+export function parkRetry(state: DispatchState, task: Task, avoided: WorkerLeases): void {
+  // Only the first task of a line is checked, so tasks with different time limits need separate lines.
+  const key = failuresOn(avoided, task) >= 2 ? `${avoided.id} ${task.feed}` : `${avoided.id}`;
+  const line = state.retryLines.get(key) ?? { avoided, tasks: new Set() };
+  line.tasks.add(task);
+  state.retryLines.set(key, line);
+  park(state, task, 'worker');
+}
+
+const isParked = ({ streams }: DispatchState, task: Task): boolean => streams.get(task.feed)?.parked.has(task) === true;
+
+/** Requeues the parked retries for which a worker is free, or that have waited long enough. */
+export function releaseRetries(state: DispatchState): void {
+  for (const [key, { avoided, tasks }] of state.retryLines) {
+    let vacancies: number | undefined;
+    for (const task of tasks) {
+      // A task that is no longer parked was cancelled.
+      if (isParked(state, task)) {
+        if (avoided.isInService && avoids(state, task, avoided)) {
+          vacancies ??= workerForRetry(state, task) ? state.streamOf(task).batchSize * state.concurrency : 0;
+          if (vacancies-- === 0) break;
+        }
+        unpark(state, task);
+      }
+      tasks.delete(task);
+    }
+    if (tasks.size === 0) state.retryLines.delete(key);
+  }
+}
+
+/** Asks for a round when `releaseRetries` may have something to do. */
+export function scheduleRetryRelease(state: DispatchState): void {
+  for (const { avoided, tasks } of state.retryLines.values()) {
+    const [task] = tasks;
+    if (!task || !isParked(state, task)) state.wakeBy(state.now);
+    else for (const worker of [avoided, ...freeWorkers(state, task)]) state.wakeBy(avoidsUntil(state, task, worker));
+  }
+}
+
+/** Returns a parked retry for which every acceptable worker is suspended. */
+export function blockedRetry({ retryLines, workers, concurrency }: DispatchState): Task | undefined {
+  return [...retryLines.values()]
+    .map(({ tasks: [task] }) => task as Task)
+    .find((task) => workers.every((worker) => failuresOn(worker, task) > 0 || worker.isSuspended(concurrency)));
+}
+
+/** Returns how many slots an elastic pool should add for retries: a worker that they avoid is of no use to them. */
+export function slotsForRetries({ retryLines, workers, concurrency }: DispatchState): number {
+  let slots = 0;
+  if (retryLines.size > 0) for (const { tasks } of retryLines.values()) slots += tasks.size + concurrency;
+  const only = workers.length === 1 ? workers[0] : undefined;
+  const retriesOnOnlyWorker = only && !only.isHealthy && only.tasks.some((task) => failuresOn(only, task) > 0);
+  return retriesOnOnlyWorker ? slots + concurrency : slots;
+}

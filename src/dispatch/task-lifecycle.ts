@@ -1,0 +1,336 @@
+// The transitions of a task: queued ⇄ in flight ⇄ parked, and finally done, failed or cancelled.
+
+import type { FailedAttempt } from '../base/contract/outcome.js';
+import type { Restored } from '../base/contract/source.js';
+import type { LeaseId, Marks, Task, WorkerId } from '../base/contract/task.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import { movedArguments, unwrapMove } from '../base/interop/moved-value.js';
+import { toMove } from '../base/serialization/pack-values.js';
+import { NO_KEY } from '../base/task-marks.js';
+import { encodeError } from '../base/wire/encode-error.js';
+import type { DispatchState } from './dispatch-state.js';
+import type { ParkReason, TaskStream } from './task-stream.js';
+import type { CallSettings } from './types.js';
+import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
+
+function createTask(state: DispatchState, stream: TaskStream, value: unknown, marks?: Marks, parent?: Task): Task {
+  const { counters, config } = stream;
+  // The children of a call inherit its limits.
+  const limits = parent && config.kind === 'calls' ? parent : config;
+  // Queues are ordered by this time, and the clock of inline workers can be set back.
+  if (state.now > stream.lastQueuedAt) stream.lastQueuedAt = state.now;
+  const task: Task = {
+    id: state.nextTaskId++,
+    feed: stream.id,
+    index: parent ? parent.index : counters.pulled,
+    seq: counters.pulled + counters.enqueued,
+    value,
+    key: marks ? marks.key : NO_KEY,
+    priority: marks ? marks.priority : 0,
+    timeout: marks?.timeout ?? limits.timeout,
+    maxAttempts: limits.maxAttempts,
+    moved: undefined,
+    payload: undefined,
+    queuedAt: stream.lastQueuedAt,
+    leasedAt: 0,
+    worker: -1,
+    lease: -1,
+    place: -1,
+    attempts: 0,
+    losses: 0,
+    suspect: false,
+    history: undefined,
+    several: undefined,
+  };
+  if (parent) counters.enqueued++;
+  else counters.pulled++;
+  if (task.timeout !== undefined) stream.hasTimeouts = true;
+  if (marks?.transfer) setTransferList(state, stream, task, marks.transfer);
+  return task;
+}
+
+function setTransferList(state: DispatchState, stream: TaskStream, task: Task, list: TransferList): void {
+  task.moved = state.options.isolation === 'process' ? undefined : toMove(list);
+  if (task.moved) stream.transferring++;
+}
+
+export function enqueue(
+  state: DispatchState,
+  stream: TaskStream,
+  values: readonly unknown[],
+  marks?: readonly Marks[],
+): void {
+  const { queue, handlers } = stream;
+  for (let at = 0; at < values.length; at++) {
+    // A stream may have a journal and must be able to repeat its tasks, so it copies what `Transfer()` marks.
+    const wrapper = unwrapMove(values[at]);
+    const task = createTask(state, stream, wrapper ? wrapper.value : values[at], marks?.[at]);
+    handlers.onQueued?.(task);
+    queue.push(task);
+  }
+}
+
+export function enqueueCall(state: DispatchState, stream: TaskStream, value: unknown, settings: CallSettings): void {
+  const { transfer, delay } = settings;
+  const wrapper = unwrapMove(value);
+  const marked = wrapper?.list ?? movedArguments(value);
+  const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.marks);
+  task.timeout = settings.timeout;
+  task.maxAttempts = settings.maxAttempts ?? task.maxAttempts;
+  if (marked || transfer?.length) setTransferList(state, stream, task, [...(marked ?? []), ...(transfer ?? [])]);
+  stream.handlers.onQueued?.(task);
+  if (settings.cancellable) {
+    stream.cancellable ??= new Map();
+    stream.cancellable.set(task.index, new Set([task]));
+  }
+  if (delay) park(state, task, 'delay', delay);
+  else stream.queue.push(task);
+}
+
+export function enqueueChildren(
+  state: DispatchState,
+  parent: Task,
+  values: readonly unknown[],
+  marks?: readonly Marks[],
+): void {
+  const stream = state.streamOf(parent);
+  const children = values.map((value, at) => createTask(state, stream, value, marks?.[at], parent));
+  for (const child of children) {
+    stream.queue.push(child);
+    stream.cancellable?.get(parent.index)?.add(child);
+  }
+  // This is not deferred, because a journal must record a child before it starts.
+  stream.handlers.enqueued?.(parent, children);
+}
+
+/** Delivers outcomes that a journal has stored in an earlier run. */
+export function restore(state: DispatchState, stream: TaskStream, { values, results, times, history }: Restored): void {
+  const tasks = values.map((value) => createTask(state, stream, value));
+  for (const task of tasks) {
+    task.worker = 0;
+    stream.handlers.onQueued?.(task);
+    stream.queue.skip?.(task);
+  }
+  const first = tasks[0] as Task;
+  if (history) {
+    first.attempts = history.length;
+    first.history = history;
+    fail(state, first);
+  } else if (results.length === tasks.length) succeed(state, stream, tasks, results, times, stream.resultBytes);
+  else {
+    emitResults(state, first, results, stream.resultBytes);
+    complete(state, first);
+  }
+}
+
+/** Keeps a task out of the queue until `unpark` is called, or for `ms`. */
+export function park(state: DispatchState, task: Task, reason: ParkReason, ms?: number): void {
+  const stream = state.touch(state.streamOf(task));
+  const timer = ms === undefined ? undefined : state.timers.add(state.now + ms, () => unpark(state, task));
+  stream.parked.set(task, { reason, timer });
+  if (reason === 'delay') stream.delayed++;
+}
+
+function removeParked(state: DispatchState, stream: TaskStream, task: Task): ParkReason | undefined {
+  const parked = stream.parked.get(task);
+  stream.parked.delete(task);
+  state.timers.cancel(parked?.timer);
+  if (parked?.reason === 'delay') stream.delayed--;
+  return parked?.reason;
+}
+
+export function unpark(state: DispatchState, task: Task): void {
+  const stream = state.touch(state.streamOf(task));
+  if (removeParked(state, stream, task) === 'delay') {
+    task.queuedAt = state.now;
+    stream.queue.push(task);
+  } else if (stream.lockedKeys?.has(task)) park(state, task, 'key');
+  else stream.queue.putBack([task]);
+}
+
+/** Takes tasks that have left their worker out of flight. The caller must requeue, park or settle them. */
+export function endAttempts(state: DispatchState, stream: TaskStream, tasks: readonly Task[], ranMs: number): void {
+  const { streaming } = state.touch(stream);
+  state.ready.correct(stream, tasks.length, ranMs);
+  stream.inFlight -= tasks.length;
+  if (!streaming) return;
+  for (const task of tasks) {
+    streaming.tasks.delete(task);
+    if (task.several) streaming.extraCredit -= task.several.credit - 1;
+  }
+  if (streaming.tasks.size === 0) state.emitting.delete(stream);
+}
+
+/** Returns a task to its queue without counting an attempt. */
+export function requeue(state: DispatchState, task: Task): void {
+  const stream = state.streamOf(task);
+  endAttempts(state, stream, [task], 0);
+  stream.queue.putBack([task]);
+}
+
+/** Ends a lease, and returns its task if the answer still counts. The end of an abandoned lease unlocks its key. */
+export function endLease(state: DispatchState, worker: WorkerLeases, lease: LeaseId): Task | undefined {
+  worker.closable.delete(lease);
+  const task = worker.abandoned.get(lease)?.task;
+  if (!task) return worker.remove(lease);
+  worker.abandoned.delete(lease);
+  worker.load--;
+  const stream = state.streams.get(task.feed);
+  if (!stream?.lockedKeys?.delete(task)) return undefined;
+  const parked = state.touch(stream).parked.get(task);
+  if (!parked) stream.queue.settled?.([task]);
+  else if (parked.reason === 'key') unpark(state, task);
+  return undefined;
+}
+
+/** Tells a worker to abort tasks of one stream, and takes them out of flight. */
+export function abort(
+  state: DispatchState,
+  worker: WorkerLeases,
+  tasks: readonly Task[],
+  cause: AbandonedLease['cause'],
+  reason: unknown,
+): void {
+  const first = tasks[0] as Task;
+  const stream = state.streamOf(first);
+  for (const task of tasks) {
+    worker.abandon(task, cause, state.now);
+    if (task.key !== NO_KEY) stream.lockedKeys = (stream.lockedKeys ?? new Set()).add(task);
+  }
+  endAttempts(state, stream, tasks, state.now - first.leasedAt);
+  state.control.send(worker.id, {
+    type: 'abort',
+    leases: tasks.map(({ lease }) => lease),
+    reason: encodeError(reason),
+  });
+  state.checkTimeoutsBy(state.now);
+}
+
+/** Settles tasks of one worker that have one result each. */
+export function succeed(
+  state: DispatchState,
+  stream: TaskStream,
+  tasks: readonly Task[],
+  results: readonly unknown[],
+  times: readonly number[] | number,
+  bytesEach: number,
+): void {
+  const { worker } = tasks[0] as Task;
+  stream.buffer(tasks, results.length, bytesEach);
+  stream.settle(tasks, 'done');
+  state.effects.push(() => {
+    for (const observer of state.observers.all) observer.done?.(worker, tasks, times, state.now);
+    consume(state, stream, stream.handlers.deliver(worker, tasks, results, times));
+  });
+}
+
+/** Delivers results of a task that streams them. */
+export function emitResults(state: DispatchState, task: Task, results: readonly unknown[], bytesEach: number): void {
+  const { worker } = task;
+  const stream = state.touch(state.streamOf(task));
+  stream.buffer([task], results.length, bytesEach);
+  state.effects.push(() => consume(state, stream, stream.handlers.parts(worker, task, results)));
+}
+
+/** Settles a task that has streamed all its results. */
+export function complete(state: DispatchState, task: Task): void {
+  const stream = state.streamOf(task);
+  stream.settle([task], 'done');
+  stream.consume(0, state.now);
+  state.effects.push(() => {
+    for (const observer of state.observers.all)
+      observer.done?.(task.worker, [task], state.now - task.leasedAt, state.now);
+    stream.handlers.ended(task);
+  });
+}
+
+function consume(state: DispatchState, stream: TaskStream, count: number): void {
+  stream.consume(count, state.now);
+  // Calls have no result buffer that a task could wait for.
+  if (count > 0 && stream.config.kind === 'stream') state.touch(stream);
+}
+
+export const failuresOn = ({ id }: WorkerLeases, { history = [] }: Task): number =>
+  history.filter(({ workerId }) => workerId === id).length;
+
+/** Adds a failed attempt to the history of a task. */
+export function recordFailure(
+  state: DispatchState,
+  task: Task,
+  error: Error,
+  ranMs: number,
+  workerId: WorkerId = task.worker,
+): void {
+  const worker = state.worker(workerId);
+  if (worker) {
+    if (worker.isHealthy || failuresOn(worker, task) === 0) worker.failedTasks++;
+    worker.isHealthy = false;
+  }
+  task.payload = undefined;
+  task.history = [...(task.history ?? []), { attempt: ++task.attempts, error, workerId, ranMs }];
+}
+
+const lastFailure = ({ history }: Task): FailedAttempt => history?.at(-1) as FailedAttempt;
+
+/** Runs a task again after `ms`. */
+export function retry(state: DispatchState, task: Task, ms: number, failure: FailedAttempt = lastFailure(task)): void {
+  const stream = state.streamOf(task);
+  park(state, task, 'retry', ms);
+  // The timer is due in the next round at the earliest, so observers hear of the failure before the next attempt.
+  state.effects.push(() => {
+    for (const observer of state.observers.all) observer.retried?.(task, failure, ms, state.now);
+    if (ms === 0) state.touch(stream);
+  });
+}
+
+/** Settles a task with its last recorded failure. */
+export function fail(state: DispatchState, task: Task): void {
+  const stream = state.touch(state.streamOf(task));
+  stream.settle([task], 'failed');
+  state.effects.push(() => {
+    for (const observer of state.observers.all) observer.failed?.(task, lastFailure(task), state.now);
+    stream.handlers.fail(task, lastFailure(task));
+  });
+}
+
+/** Like `fail`, but cancels the task instead if a process signal turns out to be the cause. See `drainOnSignals`. */
+export function failUnlessSignalled(state: DispatchState, task: Task): void {
+  const stream = state.streamOf(task);
+  const doubt = stream.handlers.keepsFailures && state.observers.doubter?.doubt;
+  if (!doubt) return fail(state, task);
+  const decide = (reason: Error | undefined): void => {
+    if (!removeParked(state, stream, task)) return;
+    if (reason) settleCancelled(state, stream, [task], reason);
+    else fail(state, task);
+  };
+  park(state, task, 'signal');
+  state.effects.push(() => doubt(lastFailure(task).error, (reason) => state.post(() => decide(reason))));
+}
+
+/** Cancels unsettled tasks, wherever they are. */
+export function cancel(state: DispatchState, stream: TaskStream, tasks: readonly Task[], reason: unknown): void {
+  const inFlight = new Map<WorkerLeases, Task[]>();
+  for (const task of tasks) {
+    const worker = state.worker(task.worker);
+    if (worker?.find(task.lease) === task) {
+      if (!inFlight.has(worker)) inFlight.set(worker, []);
+      inFlight.get(worker)?.push(task);
+    } else if (!removeParked(state, stream, task)) stream.queue.remove(task);
+  }
+  for (const [worker, held] of inFlight) abort(state, worker, held, 'cancel', reason);
+  settleCancelled(state, stream, tasks, reason);
+}
+
+export function settleCancelled(
+  state: DispatchState,
+  stream: TaskStream,
+  tasks: readonly Task[],
+  reason: unknown,
+): void {
+  if (tasks.length === 0) return;
+  state.touch(stream).settle(tasks, 'cancelled');
+  state.effects.push(() => {
+    for (const observer of state.observers.all) observer.cancelled?.(tasks, reason, state.now);
+    stream.handlers.cancel(tasks, reason);
+  });
+}

@@ -1,0 +1,245 @@
+import { Heap } from '../base/collections/heap.js';
+import type { StreamId, Task } from '../base/contract/task.js';
+import type { QueueContext, TaskQueue } from '../base/contract/task-queue.js';
+import { KeyedQueue } from './queue/keyed-queue.js';
+import { PriorityQueue } from './queue/priority-queue.js';
+import type { Timer } from './timer-queue.js';
+import type { StreamConfig, StreamHandlers, TaskCounters } from './types.js';
+
+/**
+ * Why a task is neither queued nor in flight. It waits for:
+ * - `delay`: the `delay` option of its call;
+ * - `retry`: the time of its next attempt;
+ * - `key`: the end of its abandoned attempt, which still holds its key;
+ * - `worker`: a worker on which it has not failed;
+ * - `signal`: a process signal that may have caused its final failure.
+ */
+export type ParkReason = 'delay' | 'retry' | 'key' | 'worker' | 'signal';
+
+/** Time constant of the completion rate, in ms. */
+const RATE_WINDOW_MS = 500;
+
+export const zeroCounters = (): TaskCounters => ({
+  pulled: 0,
+  enqueued: 0,
+  done: 0,
+  failed: 0,
+  cancelled: 0,
+  retried: 0,
+});
+
+/**
+ * The accounts of one stream of tasks. Every task is in exactly one place:
+ * `pulled + enqueued = queue.size + parked.size + inFlight + done + failed + cancelled`.
+ */
+export class TaskStream {
+  readonly id: StreamId;
+  readonly config: StreamConfig;
+  readonly handlers: StreamHandlers;
+  /** `draining`: the source is being closed. `ended`: no more tasks will come. `closed`: all are settled as well. */
+  phase: 'open' | 'draining' | 'ended' | 'closed' = 'open';
+  readonly counters: TaskCounters = zeroCounters();
+
+  /** Number of tasks that were requested from the source and have not arrived. */
+  requested = 0;
+  readonly queue: TaskQueue;
+  lastQueuedAt = 0;
+  readonly parked: Map<Task, { readonly reason: ParkReason; readonly timer: Timer | undefined }> = new Map();
+  /** Number of tasks that are parked for their `delay`. Users see them as queued. */
+  delayed = 0;
+  inFlight = 0;
+  /** Number of unsettled tasks that transfer something. */
+  transferring = 0;
+  hasTimeouts: boolean;
+  /** The unsettled tasks of each cancellable call, by its index: the call's own task and its descendants. */
+  cancellable: Map<number, Set<Task>> | undefined = undefined;
+  /** Tasks whose key stays locked because an abandoned attempt may still be running. */
+  lockedKeys: Set<Task> | undefined = undefined;
+
+  resultCapacity: number;
+  /** Number of results in the result buffer. */
+  unconsumed = 0;
+  /** Number of finished tasks with results in that buffer, at most. */
+  unreleased = 0;
+  /** Number of failed or cancelled tasks that wait for the consumer. */
+  pendingOutcomes = 0;
+  readonly order: ResultOrder | undefined;
+  /** Set once a task has streamed its results. */
+  streaming: Streaming | undefined = undefined;
+
+  /** Moving estimates for one task or result. Sizes are 0 until they are known. */
+  taskMs: number | undefined = undefined;
+  sampledTaskBytes = 0;
+  serializedTaskBytes = 0;
+  resultBytes = 0;
+  /** Number of tasks per message and slot. */
+  batchSize = 1;
+
+  /** Its place in the `FairQueue`. */
+  readonly share = { chargedMs: 0, estimatedMs: 0, turn: 0, position: -1 };
+  /** Its contribution to the totals of the pool. */
+  readonly counted = { queued: 0, ready: 0 };
+  isDirty = false;
+  timer: Timer | undefined = undefined;
+
+  private completions = 0;
+  private completedAt = 0;
+  /** For each key that backs off after a `RetryAfterError`, when that ends. */
+  private backoff: { readonly until: Map<unknown, number>; readonly ends: Heap<BackoffEnd> } | undefined = undefined;
+
+  constructor(config: StreamConfig, handlers: StreamHandlers, context: QueueContext) {
+    const { keyRules, ordered } = config.queue;
+    this.id = config.id;
+    this.config = config;
+    this.handlers = handlers;
+    this.queue = keyRules ? new KeyedQueue(keyRules, ordered, context) : new PriorityQueue();
+    this.order = ordered ? new ResultOrder() : undefined;
+    this.resultCapacity = config.resultCapacity;
+    this.hasTimeouts = config.kind === 'calls';
+  }
+
+  get acceptsTasks(): boolean {
+    return this.phase === 'open' || this.phase === 'draining';
+  }
+
+  get unsettled(): number {
+    return this.queue.size + this.parked.size + this.inFlight;
+  }
+
+  get queued(): number {
+    return this.queue.size + this.delayed;
+  }
+
+  get waitingRetry(): number {
+    return this.parked.size - this.delayed;
+  }
+
+  get taskBytes(): number {
+    return Math.max(this.sampledTaskBytes, this.serializedTaskBytes);
+  }
+
+  /** When `advance` may make more tasks ready. */
+  get wakeAt(): number {
+    const backoffEnd = this.backoff && this.unsettled > 0 ? this.backoff.ends.peek()?.at : undefined;
+    return Math.min(backoffEnd ?? Infinity, this.queue.wakeAt ?? Infinity);
+  }
+
+  /** Releases the tasks that have waited for a backoff or a per-key rate. */
+  advance(now: number): void {
+    this.queue.advance?.();
+    if (!this.backoff) return;
+    const { until, ends } = this.backoff;
+    for (let end = ends.peek(); end && end.at <= now; end = ends.peek()) {
+      ends.pop();
+      if (until.get(end.key) === end.at && until.delete(end.key)) this.queue.setBackoff(end.key, false);
+    }
+  }
+
+  /** Starts no task of a key before the time `at`. Returns false if the key was backing off already. */
+  backOff(key: unknown, at: number): boolean {
+    this.backoff ??= { until: new Map(), ends: new Heap((a, b) => a.at < b.at) };
+    const before = this.backoff.until.get(key);
+    this.backoff.until.set(key, Math.max(at, before ?? at));
+    this.backoff.ends.push({ key, at });
+    if (before === undefined) this.queue.setBackoff(key, true);
+    return before === undefined;
+  }
+
+  /** Gives tasks their final outcome, and releases those that waited for their keys or their turn. */
+  settle(tasks: readonly Task[], outcome: 'done' | 'failed' | 'cancelled'): void {
+    const { lockedKeys, cancellable, order } = this;
+    this.counters[outcome] += tasks.length;
+    if (outcome === 'done') this.unreleased += tasks.length;
+    this.queue.settled?.(lockedKeys?.size ? tasks.filter((task) => !lockedKeys.has(task)) : tasks);
+    if (order) for (const task of tasks) order.settle(task);
+    if (this.handlers.payload) for (const task of tasks) task.payload = undefined;
+    if (this.transferring > 0) for (const task of tasks) if (task.moved) this.transferring--;
+    if (!cancellable?.size) return;
+    for (const task of tasks) {
+      const family = cancellable.get(task.index);
+      if (family?.delete(task) && family.size === 0) cancellable.delete(task.index);
+    }
+  }
+
+  /** Counts results that enter the result buffer: one of each task, or all of a single task. */
+  buffer(tasks: readonly Task[], count: number, bytesEach: number): void {
+    this.resultBytes = movingSize(this.resultBytes, this.unconsumed, bytesEach, count);
+    this.unconsumed += count;
+    this.order?.buffer(tasks, count / tasks.length);
+  }
+
+  /** Counts results that leave the result buffer. */
+  consume(count: number, now: number): void {
+    this.unconsumed -= count;
+    if (this.streaming && count > 0) this.streaming.activeAt = now;
+    const released = this.unreleased - Math.max(0, this.unconsumed);
+    if (released <= 0) return;
+    this.unreleased -= released;
+    this.recordCompletions(released, now);
+  }
+
+  recordCompletions(count: number, now: number): void {
+    if (this.config.ackConcurrency === undefined) return;
+    this.completions = this.recentCompletions(now) + count;
+    this.completedAt = now;
+  }
+
+  /** Returns about how many tasks the consumer has finished with in the last `RATE_WINDOW_MS`. */
+  recentCompletions(now: number): number {
+    return this.completions * Math.exp(Math.min(0, this.completedAt - now) / RATE_WINDOW_MS);
+  }
+
+  /** A task cannot run again if it has transferred something, or if its results must not be repeated. */
+  canRerun({ moved, several }: Task): boolean {
+    return !moved && !(this.config.rerun === 'fail' && several && several.delivered > 0);
+  }
+}
+
+interface BackoffEnd {
+  readonly key: unknown;
+  readonly at: number;
+}
+
+export interface Streaming {
+  /** The running tasks that have sent results, in the order of their turns for credit. */
+  readonly tasks: Set<Task>;
+  /** The credit of all tasks in flight, less the one result that `inFlight` reserves for each. */
+  extraCredit: number;
+  /** Whether new tasks had the last turn at the result buffer. */
+  newTasksWentFirst: boolean;
+  /** When a result last entered or left the result buffer. */
+  activeAt: number;
+}
+
+/** Tracks the head of an ordered stream: its first unsettled task, for which all later results wait. */
+export class ResultOrder {
+  /** The `seq` of the head. */
+  head = 0;
+  /** Number of buffered results that wait for the head, and not for the consumer. */
+  blocked = 0;
+  private readonly resultCounts = new Map<number, number>();
+  private readonly settled = new Set<number>();
+
+  buffer(tasks: readonly Task[], countEach: number): void {
+    let next = this.head;
+    for (const { seq } of tasks) {
+      if (seq === next) next++;
+      else {
+        this.resultCounts.set(seq, (this.resultCounts.get(seq) ?? 0) + countEach);
+        this.blocked += countEach;
+      }
+    }
+  }
+
+  settle({ seq }: Task): void {
+    if (seq !== this.head) return void this.settled.add(seq);
+    do {
+      this.blocked -= this.resultCounts.get(++this.head) ?? 0;
+      this.resultCounts.delete(this.head);
+    } while (this.settled.delete(this.head));
+  }
+}
+
+/** Updates a size estimate with `added` new values. It grows at once, and shrinks as they replace the `held` ones. */
+export const movingSize = (estimate: number, held: number, bytes: number, added: number): number =>
+  bytes >= estimate || held <= 0 ? bytes : (estimate * held + bytes * added) / (held + added);

@@ -1,0 +1,186 @@
+import { debugging } from '#platform';
+import type { LeaseId, Task } from '../base/contract/task.js';
+import { NO_KEY } from '../base/task-marks.js';
+import { elapsedMs, type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
+import { fairClock, wallClock } from '../platform/clocks.js';
+import { DEFAULT_TIMEOUTS } from '../platform/default-timeouts.js';
+import type { DispatchState } from './dispatch-state.js';
+import { retryOrFail } from './outcomes.js';
+import { timeoutError } from './task-errors.js';
+import { abort } from './task-lifecycle.js';
+import { TimerQueue } from './timer-queue.js';
+import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
+
+/** The default `grace` for a cancelled task that delays other work. */
+const CANCEL_GRACE_MS = 250;
+/** A function that cannot see an abort gets this long, because a short task ends sooner than a new worker starts. */
+const UNABORTABLE_GRACE_MS = 20;
+/** How often to check whether a cancelled task has begun to delay other work. */
+const POLL_MS = 25;
+const DEBUGGER_POLL_MS = 1_000;
+/** Rounding can leave a remainder so small that the next check would come at the same time. */
+const EPSILON_MS = 0.001;
+
+type Running = readonly RunningLease[] | undefined;
+
+const findLease = (running: Running, lease: LeaseId): RunningLease | undefined =>
+  running?.find(({ tag }) => tag === tagOf(lease));
+
+/** Fails attempts that exceed their timeout, and terminates workers that do not stop an aborted task. */
+export class Watchdog {
+  private readonly state: DispatchState;
+  private readonly timer: TimerQueue;
+  private readonly graceMs: number;
+  private readonly cancelGraceMs: number;
+  private readonly hasRealWorkers: boolean;
+  /** The workers that were unresponsive at the last check. */
+  private unresponsive = new Set<WorkerLeases>();
+
+  constructor(state: DispatchState) {
+    this.state = state;
+    this.graceMs = state.options.grace ?? DEFAULT_TIMEOUTS.grace;
+    this.cancelGraceMs = state.options.grace ?? CANCEL_GRACE_MS;
+    this.hasRealWorkers = state.clock === wallClock;
+    this.timer = new TimerQueue(this.hasRealWorkers ? fairClock : state.clock, () => state.post(() => this.check()));
+  }
+
+  /** Sets the timer for the next check. */
+  arm(isIdle: boolean): void {
+    if (isIdle) this.state.checkTimeoutsAt = Infinity;
+    this.timer.arm(this.state.checkTimeoutsAt, isIdle);
+  }
+
+  private check(): void {
+    const { state, unresponsive } = this;
+    state.checkTimeoutsAt = Infinity;
+    this.unresponsive = new Set();
+    for (const worker of state.workers) {
+      const offense = worker.load > 0 && worker.phase !== 'terminating' && this.checkWorker(worker);
+      if (!offense) continue;
+      if (unresponsive.has(worker)) {
+        worker.phase = 'terminating';
+        state.effects.push(() => state.control.terminateWorker(worker.id, `was ended by force: ${offense}`));
+      } else {
+        // If it was the main thread that was slow, the answer is waiting, and is received before a second check.
+        this.unresponsive.add(worker);
+        state.checkTimeoutsBy(state.now);
+      }
+    }
+  }
+
+  /** Returns why the worker must be terminated, if it must. */
+  private checkWorker(worker: WorkerLeases): string | undefined {
+    const running = this.state.control.running(worker.id);
+    let offense: string | undefined;
+    for (const [lease, abandoned] of worker.abandoned)
+      offense ??= this.checkAbandoned(worker, lease, abandoned, running);
+    for (const task of [...worker.tasks])
+      if (task.timeout !== undefined) offense ??= this.checkTask(worker, task, task.timeout, running);
+    return offense;
+  }
+
+  private checkTask(worker: WorkerLeases, task: Task, timeout: number, running: Running): string | undefined {
+    const { state } = this;
+    const started = findLease(running, task.lease);
+    if (running && !started) {
+      state.checkTimeoutsBy(state.now + timeout);
+      // If the worker runs nothing and yet does not start the task, something else blocks its thread.
+      const limit = Math.max(timeout, this.graceMs);
+      const isStarved = running.length === 0 && this.hasElapsed(limit, Math.max(task.leasedAt, worker.lastFrameAt));
+      return isStarved && !this.isDebugging() ? `it did not begin a task within ${limit} ms` : undefined;
+    }
+    const ranMs = this.runTime(task, started);
+    // The clock of a task stops while it waits for credit.
+    if (started?.waitsAfterMs !== undefined && ranMs < timeout)
+      state.checkTimeoutsBy(state.now + Math.max(10, timeout / 8));
+    else if (this.hasElapsed(timeout, state.now - ranMs) && !this.isDebugging()) {
+      const error = timeoutError(task);
+      abort(state, worker, [task], 'timeout', error);
+      retryOrFail(state, task, error, error, ranMs);
+    }
+    return undefined;
+  }
+
+  private checkAbandoned(
+    worker: WorkerLeases,
+    lease: LeaseId,
+    { task, at, cause }: AbandonedLease,
+    running: Running,
+  ): string | undefined {
+    const { state, graceMs, cancelGraceMs } = this;
+    const started = findLease(running, lease);
+    const isQueued = running
+      ? !started && running.length > 0
+      : (worker.tasks[state.concurrency - 1]?.lease ?? Infinity) < lease;
+    if (isQueued || cause === 'cancel') state.checkTimeoutsBy(state.now + POLL_MS);
+    // It is skipped in its turn, and the tasks before it have limits of their own.
+    if (isQueued) return undefined;
+
+    // Without shared memory, it has started at the latest when the task before it ended.
+    const ranMs = !running && state.concurrency === 1 ? state.now - worker.activeAt : this.runTime(task, started);
+    const isRunning = started !== undefined || !running;
+    const since = Math.max(at, isRunning ? state.now - ranMs : worker.lastFrameAt);
+    const overdue = (ms: number): string => `it did not give up a task within ${ms} ms`;
+    const limit = cause === 'cancel' ? state.options.stopTimeout : graceMs;
+    if (this.hasElapsed(limit, since)) return overdue(limit);
+    if (!isRunning) return undefined;
+    if (cause === 'cancel' && task.timeout !== undefined && this.hasElapsed(task.timeout + graceMs, state.now - ranMs))
+      return overdue(graceMs);
+
+    // The shorter limits are not worth failing another task.
+    if (worker.tasks.some((other) => !state.streamOf(other).canRerun(other))) return undefined;
+    const isUnabortable = started && worker.ignoresAbort && !worker.closable.has(lease);
+    if (isUnabortable && this.hasElapsed(UNABORTABLE_GRACE_MS, since)) return 'its task was aborted';
+    const isInTheWay =
+      cause === 'cancel' && this.delaysWork(worker, task, running) && this.isBlocked(worker, lease, running);
+    return isInTheWay && this.hasElapsed(cancelGraceMs, since) ? overdue(cancelGraceMs) : undefined;
+  }
+
+  /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
+  private delaysWork(worker: WorkerLeases, cancelled: Task, running: Running): boolean {
+    const { state } = this;
+    return (
+      state.hasWaitingTask ||
+      state.retryLines.size > 0 ||
+      worker.tasks.some(({ lease }) => !findLease(running, lease)) ||
+      (cancelled.key !== NO_KEY && state.streams.get(cancelled.feed)?.queue.awaitsKey?.(cancelled.key) === true)
+    );
+  }
+
+  /** Terminating a worker repeats its other running tasks. So it must have none, or its event loop must be blocked. */
+  private isBlocked(worker: WorkerLeases, cancelled: LeaseId, running: Running): boolean {
+    const { state } = this;
+    const others = worker.tasks.filter(({ lease }) => (running ? findLease(running, lease) : state.concurrency > 1));
+    if (others.length === 0) return true;
+    // A task that has started later may be the one that blocks.
+    if (running && others.some(({ lease }) => lease > cancelled)) return false;
+    if (worker.pingedAt === undefined) {
+      worker.pingedAt = state.now;
+      state.control.send(worker.id, { type: 'return', count: 0 });
+    }
+    return this.hasElapsed(Math.max(this.cancelGraceMs, POLL_MS), worker.pingedAt);
+  }
+
+  /** Without shared memory, a task counts as started when it was sent. */
+  private runTime(task: Task, started: RunningLease | undefined): number {
+    const { now } = this.state;
+    return started ? (started.waitsAfterMs ?? elapsedMs(started, now)) : now - task.leasedAt;
+  }
+
+  /**
+   * Schedules another check if the time has not elapsed. Time in which the main thread was blocked does not count,
+   * because the whole machine may have been suspended.
+   */
+  private hasElapsed(ms: number, since: number): boolean {
+    const { state } = this;
+    const left = since + ms - state.now + (this.hasRealWorkers ? fairClock.stoodStill(since, state.now) : 0);
+    if (left >= EPSILON_MS) state.checkTimeoutsBy(state.now + left);
+    return left < EPSILON_MS;
+  }
+
+  private isDebugging(): boolean {
+    const isAttached = this.hasRealWorkers && debugging?.suspends('timeout') === true;
+    if (isAttached) this.state.checkTimeoutsBy(this.state.now + DEBUGGER_POLL_MS);
+    return isAttached;
+  }
+}

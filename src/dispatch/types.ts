@@ -1,0 +1,109 @@
+import type { SchedulerLike } from 'rxjs';
+import type { Rate, Rerun } from '../base/contract/pool-options.js';
+import type { Source } from '../base/contract/source.js';
+import type { Marks, StreamId, Task, WorkerId } from '../base/contract/task.js';
+import type { QueueKind } from '../base/contract/task-queue.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import type { CloneCheck } from '../base/serialization/clone-warning.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { Revoked } from '../base/wire/task-claims.js';
+import type { DownFrame } from '../base/wire/worker-frames.js';
+import type { TaskSink } from '../results/result-sink.js';
+import type { ObserverHub } from './observer-hub.js';
+
+/** The options of a pool that concern the dispatcher. See `PoolOptions`. */
+export interface DispatchOptions {
+  readonly size: { readonly max: number };
+  readonly concurrency: number;
+  readonly batch: 'auto' | number;
+  readonly queueCapacity: number | undefined;
+  readonly queueBytes: number | undefined;
+  readonly rate: Rate | undefined;
+  readonly grace: number | undefined;
+  readonly stopTimeout: number;
+  readonly recycle: { readonly afterTasks: number | undefined };
+  readonly isolation: 'thread' | 'process' | undefined;
+  readonly serializer: PoolSerializer | undefined;
+  readonly checkClones: CloneCheck;
+}
+
+export interface DispatcherConfig {
+  readonly options: DispatchOptions;
+  readonly clock: SchedulerLike;
+  readonly workers: WorkerControl;
+  readonly observers: ObserverHub;
+  /** Called when the dispatcher has processed its inputs: tasks may have settled, and streams may have closed. */
+  changed(): void;
+}
+
+/** What the dispatcher asks of the workers. */
+export interface WorkerControl {
+  /** Returns the serialized size in bytes. Throws, and sends nothing, if a value cannot be cloned. */
+  send(worker: WorkerId, frame: DownFrame, transfer?: TransferList): number;
+  /** Returns the revoked leases, or undefined if they will arrive in a `returned` frame. */
+  revokeUnstarted(worker: WorkerId, count: number): Revoked | undefined;
+  /** Returns the leases that are running, or undefined without shared memory. */
+  running(worker: WorkerId): readonly RunningLease[] | undefined;
+  terminateWorker(worker: WorkerId, reason: string): void;
+  setWantedWorkers(count: number): void;
+  /** Starts a worker beyond `size`, unless one is starting. Returns whether one is on its way. */
+  addSpare(): boolean;
+}
+
+/** The settings of one stream of tasks. See `SolveOptions`. */
+export interface StreamConfig {
+  readonly id: StreamId;
+  /** A stream pulls its tasks from a source. The tasks of `run()` calls are pushed. */
+  readonly kind: 'stream' | 'calls';
+  readonly solver: string | undefined;
+  readonly queue: QueueKind;
+  /** Lowers the pool's `queueCapacity` for this stream. */
+  readonly queueCapacity?: number | undefined;
+  /** The source drops values. Those in the pool cannot be dropped, so it takes no more than the workers can run. */
+  readonly isLossy?: boolean | undefined;
+  /** The sink keeps each task in memory until its result is consumed, as it does for `processResult` or `ordered`. */
+  readonly retainsTasks?: boolean | undefined;
+  /** Set if tasks are messages of a broker (`onOutcome` or `payload`): the number that are acknowledged at a time. */
+  readonly ackConcurrency?: number | undefined;
+  readonly resultCapacity: number;
+  readonly resultBytes: number | undefined;
+  readonly maxAttempts: number;
+  readonly timeout: number | undefined;
+  /** Undefined if a task may have only one result. */
+  readonly rerun: Rerun | undefined;
+}
+
+/** Connects a stream to its source, its sink and the user's callbacks. */
+export interface StreamHandlers extends TaskSink {
+  readonly source: Source;
+  /** Evaluates the per-task options, such as `key`. If it throws, the stream fails. */
+  readonly marks: ((values: readonly unknown[]) => readonly Marks[]) | undefined;
+  /** If it throws, the task fails. */
+  readonly payload: ((value: unknown) => unknown) | undefined;
+  /** A journal, `deadLetters` or `onOutcome` treats a failure as final, whereas a cancelled task may come again. */
+  readonly keepsFailures?: boolean | undefined;
+  /** Called for each task of the source. */
+  readonly onQueued?: ((task: Task) => void) | undefined;
+  /** Returns the delay in ms before the next attempt, or undefined for none. If it throws, the stream fails. */
+  retryAfter(task: Task, thrown: unknown): number | undefined;
+  /** If it throws, the stream fails. */
+  progress?(task: Task, value: unknown): void;
+  /** The input has ended, and every task is settled. */
+  over(counts: Readonly<TaskCounters>): void;
+  /** The stream cannot continue. `unqueued` holds the values that did not become tasks for that reason. */
+  fatal(error: unknown, unqueued?: readonly unknown[]): void;
+}
+
+/** The options of one `run()` call. See `TaskOptions`. */
+export interface CallSettings {
+  readonly marks: Marks | undefined;
+  readonly timeout: number | undefined;
+  readonly maxAttempts: number | undefined;
+  readonly transfer: TransferList | undefined;
+  readonly delay: number | undefined;
+  /** `cancelCalls` may be called for it. */
+  readonly cancellable: boolean;
+}
+
+export type TaskCounters = Record<'pulled' | 'enqueued' | 'done' | 'failed' | 'cancelled' | 'retried', number>;

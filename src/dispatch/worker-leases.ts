@@ -1,0 +1,131 @@
+import type { LeaseId, Task, WorkerId } from '../base/contract/task.js';
+import { NO_KEY } from '../base/task-marks.js';
+
+/** An attempt that was cancelled or has timed out. It occupies its worker until the answer, which is ignored. */
+export interface AbandonedLease {
+  readonly task: Task;
+  readonly at: number;
+  readonly cause: 'cancel' | 'timeout';
+}
+
+/** The tasks that one worker holds. Each has a lease: a number that is never reused, so late answers are harmless. */
+export class WorkerLeases {
+  readonly id: WorkerId;
+  /** Its functions get no `TaskContext`, so they cannot notice that a task was aborted. */
+  readonly ignoresAbort: boolean;
+  phase: 'active' | 'retiring' | 'terminating' = 'active';
+  /** In the order of their leases. */
+  tasks: Task[] = [];
+  readonly abandoned: Map<LeaseId, AbandonedLease> = new Map();
+  /** With `ignoresAbort`: the leases that stream their results. The worker can close those itself. */
+  readonly closable: Set<LeaseId> = new Set();
+  /** Number of unanswered leases, including the abandoned ones. */
+  load = 0;
+  nextLease: LeaseId = 0;
+  /** Number of tasks that it may still get before it is recycled. */
+  budget: number;
+  /** The latest batch is a task that may have crashed a worker, which must run alone. */
+  runsSuspect = false;
+  /** Expected running time of a task of the latest batch, in ms. */
+  taskMs = 0;
+  /**
+   * `pending`: revoked tasks are on their way back. `blocked`: tasks had not started although slots were free, so
+   * something blocks the thread.
+   */
+  revocation: 'none' | 'pending' | 'blocked' = 'none';
+  /** Leases below this one are known to have started. */
+  startedBelow: LeaseId = 0;
+  /** When it last finished an attempt, or got tasks while it was idle. */
+  activeAt = 0;
+  lastFrameAt = 0;
+  /** When it was asked for a sign of life that has not arrived. */
+  pingedAt: number | undefined = undefined;
+  /** Its latest attempt has succeeded. */
+  isHealthy = false;
+  /** Number of different tasks that have failed on it since its last success. */
+  failedTasks = 0;
+
+  constructor(id: WorkerId, ignoresAbort: boolean, budget: number) {
+    this.id = id;
+    this.ignoresAbort = ignoresAbort;
+    this.budget = budget;
+  }
+
+  /** Whether it will take more tasks, now or later. */
+  get isInService(): boolean {
+    return this.phase === 'active' && this.budget > 0;
+  }
+
+  get acceptsTasks(): boolean {
+    return this.isInService && this.revocation !== 'blocked' && !(this.runsSuspect && this.load > 0);
+  }
+
+  /** Whether an abandoned attempt keeps a key locked. */
+  get holdsKeys(): boolean {
+    return [...this.abandoned.values()].some(({ task }) => task.key !== NO_KEY);
+  }
+
+  /** Whether every task that it runs waits for credit to send its next result. */
+  isSuspended(concurrency: number): boolean {
+    const running = Math.min(this.load, concurrency);
+    if (running === 0 || this.abandoned.size > 0) return false;
+    for (let at = 0; at < running; at++) if (!awaitsCredit(this.tasks[at] as Task)) return false;
+    return true;
+  }
+
+  add(tasks: readonly Task[], now: number): void {
+    if (this.load === 0) this.activeAt = now;
+    for (let at = 0; at < tasks.length; at++) {
+      const task = tasks[at] as Task;
+      task.worker = this.id;
+      task.lease = this.nextLease++;
+      task.leasedAt = now;
+      this.tasks.push(task);
+    }
+    this.load += tasks.length;
+    this.budget -= tasks.length;
+    this.runsSuspect = (tasks[0] as Task).suspect;
+  }
+
+  find(lease: LeaseId): Task | undefined {
+    return this.tasks[this.indexOf(lease)];
+  }
+
+  /** Ends a lease and returns its task. Returns undefined if it was abandoned or has ended before. */
+  remove(lease: LeaseId): Task | undefined {
+    const at = this.indexOf(lease);
+    if (at < 0) return undefined;
+    this.load--;
+    return this.tasks.splice(at, 1)[0];
+  }
+
+  /** Ends `count` consecutive leases at once if they are the oldest, as they nearly always are. */
+  removeOldest(first: LeaseId, count: number): Task[] | undefined {
+    const { tasks } = this;
+    if (tasks[0]?.lease !== first || tasks[count - 1]?.lease !== first + count - 1) return undefined;
+    this.load -= count;
+    if (count < tasks.length) return tasks.splice(0, count);
+    this.tasks = [];
+    return tasks;
+  }
+
+  abandon(task: Task, cause: AbandonedLease['cause'], at: number): void {
+    this.tasks.splice(this.indexOf(task.lease), 1);
+    this.abandoned.set(task.lease, { task, at, cause });
+  }
+
+  private indexOf(lease: LeaseId): number {
+    let low = 0;
+    let high = this.tasks.length - 1;
+    while (low <= high) {
+      const middle = (low + high) >> 1;
+      const found = (this.tasks[middle] as Task).lease;
+      if (found === lease) return middle;
+      if (found < lease) low = middle + 1;
+      else high = middle - 1;
+    }
+    return -1;
+  }
+}
+
+export const awaitsCredit = ({ several }: Task): boolean => several !== undefined && several.credit === 0;
