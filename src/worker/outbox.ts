@@ -17,19 +17,24 @@ import {
   TIME,
   TIMED,
 } from '../base/wire/outbox-reader.js';
+import { ProgressSlotWriter } from '../base/wire/progress-slot.js';
 import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from '../base/wire/shared-memory.js';
-import type { MemoryUse } from '../base/wire/worker-frames.js';
-import { ErrorSnapshot } from './error-snapshot.js';
-import { memoryGauge } from './memory-gauge.js';
-import type { RunningTask } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
 import { unwrapTransfer, type Wrapped } from './transfer.js';
+import { ErrorSnapshot } from './worker-health.js';
 
 /** Tasks shorter than this, in ms, are timed in groups, because a look at the clock would be much of their cost. */
 const TINY_MS = 0.01;
 const MAX_GROUP = 16;
+/** The minimum time between two readings of the memory in use, each of which takes some microseconds. */
+const MEMORY_INTERVAL_MS = 100;
 
-type Attempt = Pick<RunningTask, 'lease' | 'timed' | 'startedAt' | 'children'>;
+interface Attempt {
+  readonly lease: LeaseId;
+  readonly timed: boolean;
+  readonly startedAt: number;
+  readonly children: unknown[] | undefined;
+}
 
 /**
  * Holds what tasks have handed over, to send much in one message. Each value is written down at once, so nothing that
@@ -45,27 +50,28 @@ export class Outbox {
   private group = 1;
   /** Number of bytes that the link can see. */
   private published = 0;
+  private memoryReadAt = Number.NEGATIVE_INFINITY;
   /** A getter of the value that is being written may call back. */
   isWriting = false;
   private readonly writer: ValueWriter;
   private readonly shared: SharedMemory | undefined;
-  private readonly memory: () => MemoryUse | undefined;
-  private readonly welcome: WorkerInit;
+  private readonly progressSlot: ProgressSlotWriter | undefined;
+  private readonly init: WorkerInit;
   private readonly serializer: Serializer | undefined;
-  private readonly env: Pick<ThreadEnv, 'post' | 'now'>;
+  private readonly env: Pick<ThreadEnv, 'post' | 'now' | 'memory'>;
 
   constructor(
-    welcome: WorkerInit,
+    init: WorkerInit,
     env: Pick<ThreadEnv, 'post' | 'now' | 'memory'>,
     shared: SharedMemory | undefined,
     serializer?: Serializer,
   ) {
     this.serializer = serializer;
-    this.welcome = welcome;
+    this.init = init;
     this.env = env;
     this.shared = shared;
-    this.writer = new ValueWriter(welcome, shared?.outbox ?? new Uint8Array(OUTBOX_BYTES), 'result');
-    this.memory = memoryGauge(welcome.reportsMemory, env);
+    this.writer = new ValueWriter(init, shared?.outbox ?? new Uint8Array(OUTBOX_BYTES), 'result');
+    this.progressSlot = shared && new ProgressSlotWriter(shared);
   }
 
   /**
@@ -96,7 +102,7 @@ export class Outbox {
   }
 
   failure(task: Attempt, error: unknown): number {
-    const { encoded } = ErrorSnapshot.is(error) ? error : new ErrorSnapshot(error, this.welcome);
+    const { encoded } = ErrorSnapshot.is(error) ? error : new ErrorSnapshot(error, this.init);
     this.writer.write(encoded, undefined, false);
     return this.outcome(FAILURE, task);
   }
@@ -115,19 +121,28 @@ export class Outbox {
       writer.byte(PART);
       writer.number(lease);
       writer.number(index);
-      this.flushIfDue(moved);
+      // Without shared memory, the link could not collect the result while the task goes on computing.
+      if (this.shared) this.flushIfDue(moved);
+      else this.send(moved);
     } catch (thrown) {
       throw cloneError(`result ${index}`, value, thrown);
     }
   }
 
-  /** Sends a snapshot of what a task has reported, after all that waits. */
-  progress(lease: LeaseId, value: unknown): void {
+  /** Sends a snapshot of what a task has reported, after all that waits. `version` is from `deferProgress`. */
+  progress(lease: LeaseId, value: unknown, version = 0): void {
     if (this.isWriting) return;
     this.writer.write(value);
     this.writer.byte(PROGRESS);
     this.writer.number(lease);
-    this.flush();
+    this.writer.number(version);
+    this.progressSlot?.clear(lease);
+    this.send();
+  }
+
+  /** Leaves a throttled report where the link finds it if the task blocks this thread. Returns its version, or 0. */
+  deferProgress(lease: LeaseId, value: unknown): number {
+    return this.progressSlot?.write(lease, value, this.messages) ?? 0;
   }
 
   /** Lets the link see what waits. Call this before code of the user runs. A lease file must be saved afterwards. */
@@ -141,6 +156,12 @@ export class Outbox {
 
   /** Sends what waits. Returns the time. */
   flush(moved?: TransferList): number {
+    this.send(moved);
+    return this.env.now();
+  }
+
+  /** Like `flush`, without the cost of reading the clock. */
+  send(moved?: TransferList): void {
     const { writer, env } = this;
     if (writer.length > 0 && !this.isWriting) {
       if (this.untimed > 0) {
@@ -149,23 +170,26 @@ export class Outbox {
         writer.byte(TIME);
         this.timed(ranMs, this.untimed);
       }
-      const memory = this.memory();
-      if (memory) {
-        writer.write(memory);
-        writer.byte(MEMORY);
-      }
+      if (this.init.reportsMemory) this.writeMemoryUse();
       this.nextLease = -1;
       env.post(writer.take(), moved);
       this.published = 0;
       this.shared?.store(OUTBOX_STATE, outboxState(++this.messages, 0));
     }
-    this.welcome.leaseFile?.save();
-    return env.now();
+    this.init.leaseFile?.save();
+  }
+
+  private writeMemoryUse(): void {
+    const time = this.env.now();
+    if (time - this.memoryReadAt < MEMORY_INTERVAL_MS) return;
+    this.memoryReadAt = time;
+    this.writer.write(this.env.memory());
+    this.writer.byte(MEMORY);
   }
 
   /** Begins an entry with a result. Returns what must be moved with it. */
   private write(value: unknown, wrapped: Wrapped | undefined): TransferList | undefined {
-    const moved = wrapped && !this.welcome.remote ? toMove(wrapped.list) : undefined;
+    const moved = wrapped && !this.init.remote ? toMove(wrapped.list) : undefined;
     // It travels alone, because only the attempt to send it shows whether it can be moved.
     if (moved) this.flush();
     this.isWriting = true;

@@ -1,7 +1,9 @@
+import type { LeaseId } from '../base/contract/task.js';
+import type { Outbox } from './outbox.js';
 import type { ThreadEnv } from './thread-env.js';
 
 const INTERVAL_MS = 50;
-/** Reports that may follow each other at once. No timer could send the second of two before a long computation. */
+/** Reports that may follow each other at once. */
 const BURST = 10;
 
 function startTimeout(work: () => void, ms: number): () => void {
@@ -11,33 +13,33 @@ function startTimeout(work: () => void, ms: number): () => void {
 
 /** Limits how often one attempt sends its progress, like a token bucket. Of the reports that wait, the latest wins. */
 export class ProgressThrottle {
-  private latest: unknown;
-  private isWaiting = false;
+  private pending: { readonly value: unknown; readonly version: number } | undefined;
   private nextAt = Number.NEGATIVE_INFINITY;
   private cancelTimer: (() => void) | undefined;
   private readonly env: ThreadEnv;
-  private readonly send: (value: unknown) => void;
+  private readonly outbox: Outbox;
+  private readonly lease: LeaseId;
 
-  constructor(env: ThreadEnv, send: (value: unknown) => void) {
+  constructor(env: ThreadEnv, outbox: Outbox, lease: LeaseId) {
     this.env = env;
-    this.send = send;
+    this.outbox = outbox;
+    this.lease = lease;
   }
 
   report(value: unknown): void {
     const waitMs = this.nextAt - this.env.now();
-    this.latest = value;
-    this.isWaiting = true;
+    this.pending = { value, version: waitMs > 0 ? this.outbox.deferProgress(this.lease, value) : 0 };
     if (waitMs > 0) this.cancelTimer ??= (this.env.startTimer ?? startTimeout)(() => this.flush(), waitMs);
     else this.flush();
   }
 
-  /** Sends the report that waits, if any. */
+  /** Sends the pending report, if any. */
   flush(): void {
+    const { pending } = this;
     this.cancelTimer?.();
-    this.cancelTimer = undefined;
-    if (!this.isWaiting) return;
-    this.isWaiting = false;
+    this.cancelTimer = this.pending = undefined;
+    if (!pending) return;
     this.nextAt = Math.max(this.nextAt, this.env.now() - (BURST - 1) * INTERVAL_MS) + INTERVAL_MS;
-    this.send(this.latest);
+    this.outbox.progress(this.lease, pending.value, pending.version);
   }
 }

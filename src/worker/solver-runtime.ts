@@ -6,8 +6,7 @@ import { encodeError } from '../base/wire/encode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import { canRead, type Sample, sampleOf } from '../base/wire/serializer-sample.js';
 import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
-import { callHook, serializerOf } from './call-hook.js';
-import { callMaybeAsync } from './call-maybe-async.js';
+import { callHook, callMaybeAsync, serializerOf } from './hooks.js';
 import { TaskRunner } from './task-runner.js';
 import type { ThreadEnv } from './thread-env.js';
 
@@ -31,31 +30,31 @@ export class SolverRuntime {
   private held: Ordered[] = [];
   private readonly runner: TaskRunner;
   /** It cannot read the values of the pool, which ends when it hears that. */
-  private readonly isMisfit: boolean;
+  private readonly hasWrongSerializer: boolean;
   private readonly module: SolverModule<unknown, unknown>;
-  private readonly welcome: WorkerInit;
+  private readonly init: WorkerInit;
   private readonly env: ThreadEnv;
 
-  constructor(module: SolverModule<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv) {
-    this.isMisfit = !!welcome.sample && !canRead(serializerOf(module.hooks), welcome.sample, 'pool');
+  constructor(module: SolverModule<unknown, unknown>, init: WorkerInit, env: ThreadEnv) {
+    this.hasWrongSerializer = !!init.sample && !canRead(serializerOf(module.hooks), init.sample, 'pool');
     this.module = module;
-    this.welcome = welcome;
+    this.init = init;
     this.env = env;
     const post: ThreadEnv['post'] = (message, transfer) => {
       if (this.phase !== 'left') env.post(message, transfer);
     };
-    this.runner = new TaskRunner(module, welcome, { ...env, post }, () => this.stopIfRequested());
+    this.runner = new TaskRunner(module, init, { ...env, post }, () => this.stopIfRequested());
   }
 
   /** Runs `setup`, then reports `ready` or `failed`. */
   start(): void {
-    const { spread, setupData, sample: isEncoded } = this.welcome;
+    const { spread, setupData, sample: isEncoded } = this.init;
     const serializer = serializerOf(this.module.hooks);
     let sample: Sample | null;
     callMaybeAsync(
       () => {
-        sample = serializer && (this.isMisfit ? null : sampleOf(serializer, 'worker'));
-        if (this.isMisfit) return;
+        sample = serializer && (this.hasWrongSerializer ? null : sampleOf(serializer, 'worker'));
+        if (this.hasWrongSerializer) return;
         const data = isEncoded ? decodeWith(serializer, setupData) : setupData;
         return callHook(this.module.hooks, 'setup', ...(spread && Array.isArray(data) ? data : [data]));
       },
@@ -63,7 +62,7 @@ export class SolverRuntime {
         if (this.isOver) return;
         this.phase = 'working';
         const { offer, isForeign: ignoresAbort, isThreadsJs } = this.module;
-        const memory = this.welcome.reportsMemory && this.env.memory();
+        const memory = this.init.reportsMemory && this.env.memory();
         this.env.post({
           type: 'ready',
           ...(offer && { offer }),
@@ -102,7 +101,7 @@ export class SolverRuntime {
         this.held.push(frame);
         return this.handleHeld();
       case 'abort':
-        return this.runner.giveUp(frame.leases, decodeError(frame.reason), this.held.filter(isTasks));
+        return this.runner.abort(frame.leases, decodeError(frame.reason), this.held.filter(isTasks));
       case 'return':
         return this.runner.giveBack(frame.count);
       case 'resume':
@@ -111,7 +110,7 @@ export class SolverRuntime {
         return this.runner.allow(frame.lease, frame.until);
       case 'stop':
         this.stopRequested = true;
-        if (frame.abort) this.runner.giveUpAll(decodeError(frame.abort), this.held.filter(isTasks));
+        if (frame.abort) this.runner.abortAll(decodeError(frame.abort), this.held.filter(isTasks));
         return this.stopIfRequested();
       case 'exit':
         return this.end(() => this.env.exit());
@@ -137,7 +136,7 @@ export class SolverRuntime {
     const { hooks } = this.module;
     this.hookPending = true;
     callMaybeAsync(
-      () => this.isMisfit || callHook(hooks, 'onBroadcast', decodeWith(serializerOf(hooks), message)),
+      () => this.hasWrongSerializer || callHook(hooks, 'onBroadcast', decodeWith(serializerOf(hooks), message)),
       () => {
         this.hookPending = false;
         // A synchronous hook returns to the loop of the caller, so thousands of messages do not nest.
@@ -175,7 +174,7 @@ export class SolverRuntime {
       this.env.leave();
     };
     callMaybeAsync(
-      () => this.isMisfit || callHook(this.module.hooks, 'teardown'),
+      () => this.hasWrongSerializer || callHook(this.module.hooks, 'teardown'),
       () => stopped(undefined),
       (thrown) => stopped({ thrown }),
     );

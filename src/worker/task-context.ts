@@ -5,16 +5,23 @@ import type { Serializer } from '../base/serialization/serializer.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { isAborted } from './lease-state-writer.js';
-import type { ProgressThrottle } from './progress-throttle.js';
-import type { Spoilage } from './spoilage.js';
+import type { Outbox } from './outbox.js';
+import { ProgressThrottle } from './progress-throttle.js';
+import type { ThreadEnv } from './thread-env.js';
+import type { WorkerHealth } from './worker-health.js';
 
-/** What a task needs of its worker. */
-export interface TaskWorker extends Pick<WorkerInit, 'workerId' | 'block' | 'leaseFile' | 'checkClones' | 'remote'> {
+/** What the tasks of one worker share. */
+export interface TaskWorker extends WorkerInit {
+  readonly env: ThreadEnv;
+  readonly outbox: Outbox;
+  readonly health: WorkerHealth;
   readonly serializer: Serializer | undefined;
-  readonly spoilage: Spoilage;
-  openProgress(lease: LeaseId): ProgressThrottle;
-  /** Takes the several results of a task before its solver has returned. That solver's promise must never settle. */
+  /** Starts to stream an Observable before the solver has returned. The solver's promise must never settle. */
   emit(task: RunningTask, results: object): void;
+  /** Sends one result of a streaming task. Throws if it cannot be cloned. */
+  sendPart(task: RunningTask, index: number, result: unknown): void;
+  /** Ends a streaming task. */
+  finish(task: RunningTask, failure: { readonly error: unknown } | undefined): void;
 }
 
 /** A running task: the context that its solver gets, and the state that the runner keeps. One is made for each task, so most members are computed or created on demand. */
@@ -25,7 +32,7 @@ export class RunningTask implements TaskContext {
   declare readonly startedAt: number;
   declare children: unknown[] | undefined;
   declare private progress: ProgressThrottle | undefined;
-  declare givenUp: { readonly reason: unknown } | undefined;
+  declare cancellation: { readonly reason: unknown } | undefined;
   declare private controller: AbortController | undefined;
   declare private settled: boolean;
   declare readonly frame: TasksFrame;
@@ -40,7 +47,7 @@ export class RunningTask implements TaskContext {
     this.startedAt = startedAt;
     this.children = undefined;
     this.progress = undefined;
-    this.givenUp = undefined;
+    this.cancellation = undefined;
     this.controller = undefined;
     this.settled = false;
     this.frame = frame;
@@ -64,11 +71,6 @@ export class RunningTask implements TaskContext {
     return this.frame.timed;
   }
 
-  /** Number of results that it may send before it gets more credit; 0 if it may have only one result. */
-  get credit(): number {
-    return this.frame.credit;
-  }
-
   /** Number of results that earlier attempts have delivered. */
   get skip(): number {
     return this.frame.skips?.[this.at] ?? 0;
@@ -82,7 +84,7 @@ export class RunningTask implements TaskContext {
   get signal(): AbortSignal {
     if (!this.controller) {
       this.controller = new AbortController();
-      if (this.givenUp) this.controller.abort(this.givenUp.reason);
+      if (this.cancellation) this.controller.abort(this.cancellation.reason);
     }
     return this.controller.signal;
   }
@@ -90,7 +92,7 @@ export class RunningTask implements TaskContext {
   /** Also reads the shared lease block, because no frame arrives during a loop that never yields. */
   get aborted(): boolean {
     const { block, leaseFile } = this.worker;
-    return this.givenUp !== undefined || isAborted(leaseFile?.marks() ?? block, this.place, this.lease);
+    return this.cancellation !== undefined || isAborted(leaseFile?.marks() ?? block, this.place, this.lease);
   }
 
   /** A new bound function on each access, so that it can be destructured from the context. */
@@ -101,15 +103,15 @@ export class RunningTask implements TaskContext {
   /** Bound like `enqueue`. */
   get report(): (value: unknown) => void {
     return (value) => {
-      if (this.settled || this.givenUp) return;
-      this.progress ??= this.worker.openProgress(this.lease);
+      if (this.settled || this.cancellation) return;
+      this.progress ??= new ProgressThrottle(this.worker.env, this.worker.outbox, this.lease);
       this.progress.report(snapshot('progress', value, this.worker, this.worker.serializer));
     };
   }
 
   /** Bound like `enqueue`. */
   get recycleWorker(): () => void {
-    return () => this.worker.spoilage.ask(this.lease);
+    return () => this.worker.health.requestRecycling(this.lease);
   }
 
   private get at(): number {
@@ -126,8 +128,8 @@ export class RunningTask implements TaskContext {
   }
 
   abort(reason: unknown): void {
-    if (this.givenUp) return;
-    this.givenUp = { reason };
+    if (this.cancellation) return;
+    this.cancellation = { reason };
     this.controller?.abort(reason);
   }
 

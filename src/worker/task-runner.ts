@@ -8,17 +8,14 @@ import { ThreadMemory } from '../base/wire/shared-memory.js';
 import { TaskClaims } from '../base/wire/task-claims.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { Backlog, type Batch } from './backlog.js';
-import { serializerOf } from './call-hook.js';
-import { ErrorSnapshot } from './error-snapshot.js';
+import { serializerOf } from './hooks.js';
 import { markBegun, markEnded } from './lease-state-writer.js';
-import { detectMultiResult, type MultiResult } from './multi-result/detect-multi-result.js';
-import { MultiResultTasks } from './multi-result/multi-result-tasks.js';
 import { Outbox } from './outbox.js';
-import { ProgressThrottle } from './progress-throttle.js';
-import { RunningTasks } from './running-tasks.js';
-import { Spoilage } from './spoilage.js';
+import { createEmitter, type SourceKind, sourceKindOf } from './streaming/create-emitter.js';
+import type { ResultEmitter } from './streaming/result-emitter.js';
 import { RunningTask, type TaskWorker } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
+import { WorkerHealth } from './worker-health.js';
 
 /** Longest time that a control frame waits for tasks, unless one task holds the thread longer. */
 const TURN_MS = 5;
@@ -28,19 +25,21 @@ const FLUSH_MS = 20;
 /** Runs tasks in order of arrival, at most `concurrency` at a time, and puts their outcomes into the outbox. */
 export class TaskRunner {
   private readonly backlog = new Backlog();
-  private readonly places: RunningTasks;
+  /** The running tasks, by their place in the lease block. */
+  private readonly places: (RunningTask | undefined)[];
+  private runningCount = 0;
+  private readonly emitters = new Map<RunningTask, ResultEmitter>();
   /** Undefined if no memory is shared. */
   private readonly claims: TaskClaims | undefined;
   /** Waiting leases that were aborted, with the reason. They fail without being begun. */
   private readonly aborted = new Map<LeaseId, unknown>();
-  private idle = true;
+  /** While `yielding` to the event loop, no task starts, because the frames that have arrived may abort it. */
+  private state: 'idle' | 'working' | 'yielding' = 'idle';
   /** When frames were last let in. */
   private turnAt = 0;
   /** No answer has waited since before this time. */
   private flushedAt = 0;
-  private resuming = false;
-  /** No task begins before the frames that have arrived are read: they may abort it. */
-  private isYielding = false;
+  private isResumeScheduled = false;
   /** Number of `paused` frames that have no answer yet. */
   private pauses = 0;
   /** Milliseconds to add to the time of this thread to get the time of the pool. */
@@ -49,66 +48,61 @@ export class TaskRunner {
   private readonly isForeign: boolean;
   /** The link can take answers that wait, and the pool does not take the silence for a blocked thread. */
   private readonly holdsAnswers: boolean;
-  private readonly welcome: TaskWorker;
+  private readonly worker: TaskWorker;
   private readonly env: ThreadEnv;
-  private readonly outbox: Outbox;
-  private readonly multiResults: MultiResultTasks;
+  readonly outbox: Outbox;
   private readonly onIdle: () => void;
   private readonly resume = (): void => this.pump();
 
-  constructor(module: SolverModule<unknown, unknown>, welcome: WorkerInit, env: ThreadEnv, onIdle: () => void) {
-    const shared = welcome.leaseFile ?? (welcome.shared && new ThreadMemory(welcome.shared));
+  constructor(module: SolverModule<unknown, unknown>, init: WorkerInit, env: ThreadEnv, onIdle: () => void) {
+    const shared = init.leaseFile ?? (init.shared && new ThreadMemory(init.shared));
     const serializer = serializerOf(module.hooks);
     this.solve = serializer ? (task, context) => module.solve(decodeWith(serializer, task), context) : module.solve;
     this.isForeign = module.isForeign === true;
-    this.holdsAnswers = shared !== undefined && (welcome.abortTimeoutMs ?? 0) >= 5 * FLUSH_MS;
+    this.holdsAnswers = shared !== undefined && (init.abortTimeoutMs ?? 0) >= 5 * FLUSH_MS;
     this.env = env;
     this.claims = shared && new TaskClaims(shared);
-    this.outbox = new Outbox(welcome, env, shared, serializer);
-    this.welcome = {
-      ...welcome,
+    this.outbox = new Outbox(init, env, shared, serializer);
+    this.worker = {
+      ...init,
       serializer,
-      spoilage: new Spoilage(welcome, (isBroken) => {
+      env,
+      outbox: this.outbox,
+      health: new WorkerHealth(init, (isBroken) => {
         env.post({ type: 'spoiled', isBroken });
         this.giveBackAll();
       }),
-      openProgress: (lease) => new ProgressThrottle(env, (value) => this.outbox.progress(lease, value)),
-      emit: (task, results) => void this.succeed(task, results, false),
+      emit: (task, results) => void this.stream(task, results, 'observable'),
+      sendPart: (task, index, result) => {
+        this.outbox.part(task.lease, index, result);
+        this.publish();
+      },
+      finish: (task, failure) => {
+        this.emitters.delete(task);
+        if (failure) this.fail(task, failure.error);
+        else this.end(task);
+        this.publish();
+      },
     };
-    this.multiResults = new MultiResultTasks(env, {
-      part: (lease, index, value) => {
-        this.outbox.part(lease, index, value);
-        this.publish();
-      },
-      isWriting: () => this.outbox.isWriting,
-      flushNow: () => this.outbox.flush(),
-      end: (task) => {
-        this.end(task);
-        this.publish();
-      },
-      fail: (task, error) => {
-        this.fail(task, error);
-        this.publish();
-      },
-    });
     this.onIdle = onIdle;
-    this.toPoolClock = env.clockOrigin - welcome.clockOrigin;
-    this.places = new RunningTasks(welcome.concurrency);
+    this.toPoolClock = env.clockOrigin - init.clockOrigin;
+    this.places = new Array(init.concurrency).fill(undefined);
   }
 
   get isIdle(): boolean {
-    return this.idle;
+    return this.state === 'idle';
   }
 
   accept(frame: TasksFrame): void {
     this.backlog.add(frame);
     if (frame.refusal) this.aborted.set(frame.first, decodeError(frame.refusal));
-    if (this.welcome.spoilage.isSpoiled) this.giveBackAll();
-    if (this.idle) {
-      this.idle = false;
-      this.turnAt = this.flushedAt = this.env.now();
+    if (this.worker.health.needsRecycling) this.giveBackAll();
+    const time = this.env.now();
+    if (this.state === 'idle') {
+      this.state = 'working';
+      this.turnAt = this.flushedAt = time;
     }
-    this.pump();
+    this.pump(time);
   }
 
   /**
@@ -116,16 +110,16 @@ export class TaskRunner {
    *
    * @param held - frames that have arrived and will be accepted later
    */
-  giveUp(leases: readonly LeaseId[], reason: unknown, held: readonly TasksFrame[]): void {
+  abort(leases: readonly LeaseId[], reason: unknown, held: readonly TasksFrame[]): void {
     for (const lease of leases) {
-      const task = this.places.find(lease);
-      if (task) this.abort(task, reason);
+      const task = this.find(lease);
+      if (task) this.abortTask(task, reason);
       else if (this.backlog.awaits(lease, held)) this.aborted.set(lease, reason);
     }
   }
 
-  giveUpAll(reason: unknown, held: readonly TasksFrame[]): void {
-    for (const task of this.places.all()) this.abort(task, reason);
+  abortAll(reason: unknown, held: readonly TasksFrame[]): void {
+    for (const task of this.runningTasks) this.abortTask(task, reason);
     for (const lease of this.backlog.leases(held)) this.aborted.set(lease, reason);
   }
 
@@ -142,7 +136,7 @@ export class TaskRunner {
 
   /** The leases of the tasks that were begun and have not ended. */
   get running(): LeaseId[] {
-    return this.places.all().map(({ lease }) => lease);
+    return this.runningTasks.map(({ lease }) => lease);
   }
 
   /** Sends the buffered answers and drops the waiting tasks. A task begun now would be blamed for the end of the worker. */
@@ -153,14 +147,26 @@ export class TaskRunner {
 
   /** Raises the credit of a task that gives several results. */
   allow(lease: LeaseId, until: number): void {
-    const task = this.places.find(lease);
-    if (task) this.inTask(task, () => this.multiResults.allow(lease, until));
+    const task = this.find(lease);
+    if (task) this.inTask(task, () => this.emitters.get(task)?.allow(until));
   }
 
-  private abort(task: RunningTask, reason: unknown): void {
+  private get runningTasks(): RunningTask[] {
+    return this.places.filter((task) => task !== undefined);
+  }
+
+  private get hasFreePlace(): boolean {
+    return this.runningCount < this.places.length;
+  }
+
+  private find(lease: LeaseId): RunningTask | undefined {
+    return this.places.find((task) => task?.lease === lease);
+  }
+
+  private abortTask(task: RunningTask, reason: unknown): void {
     this.inTask(task, () => {
       task.abort(reason);
-      this.multiResults.giveUp(task.lease, reason);
+      this.emitters.get(task)?.abort(reason);
     });
   }
 
@@ -180,51 +186,52 @@ export class TaskRunner {
   }
 
   /** Begins waiting tasks while there is a free place, and sends buffered answers from time to time. */
-  private pump(): void {
-    const { backlog, places, outbox } = this;
+  private pump(now = this.env.now()): void {
+    const { backlog, outbox } = this;
     const { gate } = this.env;
-    if (this.idle || this.isYielding) return;
-    let time = this.env.now();
-    for (let batch = backlog.first; batch && !places.isFull; batch = backlog.first) {
+    if (this.state !== 'working') return;
+    let time = now;
+    for (let batch = backlog.first; batch && this.hasFreePlace; batch = backlog.first) {
       if (this.pauses > 0) return;
       if (gate?.isClosed) return gate.whenOpen(this.resume);
       if (time - this.turnAt > TURN_MS) {
         this.flushIfDue(time);
-        this.isYielding = true;
+        this.state = 'yielding';
         return this.resumeLater();
       }
       time = this.runNext(batch, time);
       // The answers of a batch do not wait for the next batch.
       if (backlog.first && backlog.first !== batch) time = this.flushedAt = outbox.flush();
     }
-    if (places.running > 0) this.resumeLater();
+    if (this.runningCount > 0) this.resumeLater();
     else this.becomeIdle();
   }
 
   /** Sends the last answers and becomes idle: no task waits or runs. */
   private becomeIdle(): void {
-    this.idle = true;
-    this.outbox.flush();
+    this.state = 'idle';
+    this.outbox.send();
     this.onIdle();
   }
 
   /** Lets waiting frames in, then continues. Tasks that end in the meantime share one message. */
   private resumeLater(): void {
-    if (this.resuming) return;
-    this.resuming = true;
+    if (this.isResumeScheduled) return;
+    this.isResumeScheduled = true;
     this.env.later(() => {
-      this.resuming = this.isYielding = false;
-      if (this.idle) return;
+      this.isResumeScheduled = false;
+      if (this.state === 'idle') return;
+      this.state = 'working';
       this.turnAt = this.flushIfDue(this.env.now());
-      if (this.places.running === 0 || (this.backlog.first && !this.places.isFull)) this.pump();
+      if (this.runningCount === 0 || (this.backlog.first && this.hasFreePlace)) this.pump();
     });
   }
 
   /** Sends the answers, unless the next task can begin at once and they may wait for it. Returns the time. */
   private flushIfDue(time: number): number {
-    if (this.holdsAnswers && this.places.running === 0 && time - this.flushedAt <= FLUSH_MS) {
+    if (this.holdsAnswers && this.runningCount === 0 && time - this.flushedAt <= FLUSH_MS) {
       this.outbox.publish();
-      this.welcome.leaseFile?.save();
+      this.worker.leaseFile?.save();
       return time;
     }
     this.flushedAt = this.outbox.flush();
@@ -233,22 +240,23 @@ export class TaskRunner {
 
   /** Runs the next task. Returns the time when it ends or first waits. */
   private runNext({ frame, at }: Batch, startedAt: number): number {
-    const { backlog, places, welcome } = this;
-    const task = new RunningTask(frame, at, welcome, places.free, startedAt);
+    const { backlog, places, worker } = this;
+    const task = new RunningTask(frame, at, worker, this.runningCount === 0 ? 0 : places.indexOf(undefined), startedAt);
     const { lease } = task;
     // In a process, the claim also saves these two.
     this.outbox.publish();
-    markBegun(welcome.block, task.place, lease, startedAt + this.toPoolClock);
-    // A moved task cannot go back. Its claim would make the link forget the tasks that a spoiled worker gives back.
-    if (!(frame.isMoved && welcome.spoilage.isSpoiled) && this.claims?.claim(lease) === false && !frame.isMoved) {
-      markEnded(welcome.block, task.place);
+    markBegun(worker.block, task.place, lease, startedAt + this.toPoolClock);
+    // A moved task cannot go back. Its claim would make the link forget the tasks that an unhealthy worker gives back.
+    if (!(frame.isMoved && worker.health.needsRecycling) && this.claims?.claim(lease) === false && !frame.isMoved) {
+      markEnded(worker.block, task.place);
       this.returned(backlog.dropFirst());
       return startedAt;
     }
     const value = backlog.take();
-    places.enter(task);
+    places[task.place] = task;
+    this.runningCount++;
     try {
-      if (this.aborted.size > 0) this.refuseAborted(lease);
+      if (this.aborted.size > 0) this.throwIfAborted(lease);
       const result = this.solve(value, task);
       return isThenable(result) ? this.awaitResult(task, result) : this.succeed(task, result, true);
     } catch (error) {
@@ -265,7 +273,7 @@ export class TaskRunner {
     return this.env.now();
   }
 
-  private refuseAborted(lease: LeaseId): void {
+  private throwIfAborted(lease: LeaseId): void {
     const reason = this.aborted.get(lease);
     if (this.aborted.delete(lease)) throw reason;
   }
@@ -273,7 +281,7 @@ export class TaskRunner {
   /** Settles a task that has waited, and goes on. */
   private settleAndPump(settle: () => void): void {
     settle();
-    if (this.places.running > 0) {
+    if (this.runningCount > 0) {
       this.publish();
       this.env.gate?.close();
     }
@@ -283,22 +291,30 @@ export class TaskRunner {
   /** For an entry that is added while other code may run before the next task. */
   private publish(): void {
     this.outbox.publish();
-    this.welcome.leaseFile?.save();
+    this.worker.leaseFile?.save();
     this.resumeLater();
   }
 
   private succeed(task: RunningTask, result: unknown, isInRow: boolean): number {
-    const results = detectMultiResult(result);
-    if (results) return this.emit(task, results);
+    const kind = sourceKindOf(result);
+    if (kind) return this.stream(task, result as object, kind);
     // An earlier attempt gave several results, and this one was among them.
     if (task.skip > 0) return this.end(task);
     task.settle();
     return this.leave(task, this.outbox.result(task, result, isInRow));
   }
 
-  private emit(task: RunningTask, results: MultiResult): number {
+  private stream(task: RunningTask, source: object, kind: SourceKind): number {
     if (this.isForeign) this.env.post({ type: 'emits', lease: task.lease });
-    this.inTask(task, () => this.multiResults.begin(task, results));
+    this.inTask(task, () => {
+      try {
+        const emitter = createEmitter(task, source, kind);
+        this.emitters.set(task, emitter);
+        emitter.start();
+      } catch (error) {
+        this.worker.finish(task, { error });
+      }
+    });
     return this.env.now();
   }
 
@@ -309,7 +325,7 @@ export class TaskRunner {
 
   private fail(task: RunningTask, error: unknown): number {
     task.settle();
-    const thrown = ErrorSnapshot.is(error) ? error : this.welcome.spoilage.failure(task.lease, error);
+    const thrown = this.worker.health.failure(task.lease, error);
     const time = this.leave(task, this.outbox.failure(task, thrown));
     if (restMsOf(thrown.encoded) !== undefined) {
       this.pauses++;
@@ -321,8 +337,9 @@ export class TaskRunner {
 
   /** Frees the place of a task, but only after its outcome is written: to copy it may end the worker. Returns `time`. */
   private leave(task: RunningTask, time: number): number {
-    this.places.leave(task);
-    markEnded(this.welcome.block, task.place);
+    this.places[task.place] = undefined;
+    this.runningCount--;
+    markEnded(this.worker.block, task.place);
     return time;
   }
 }

@@ -55,7 +55,8 @@ export interface TaskContext<T = unknown> {
    * of this attempt. It does nothing once the task is settled or given up.
    *
    * **Backpressure** Up to 10 reports in a row are sent at once, then one every 50 ms, even from a loop that never
-   * awaits. A report that has to wait is replaced by the next one. The last one is always sent.
+   * awaits. A report that has to wait is replaced by the next one. The last one is always sent. It does not wait for a
+   * computation that follows it, unless it is larger than 4 kB or the page is not cross-origin isolated.
    *
    * @throws DOMException: `DataCloneError`, if the value cannot be cloned.
    * @example
@@ -75,7 +76,7 @@ export interface TaskContext<T = unknown> {
  *
  * **Backpressure** A solver that gives several results is asked for the next one only while the consumer keeps up.
  * Until then the task keeps its place in the worker. An Observable cannot be asked to wait: up to 256 MiB of its results
- * are buffered in the worker, then the attempt fails.
+ * are buffered, then the attempt fails.
  *
  * **Cancellation** When the task is to be given up, its generator is closed with `return()`, or its Observable is
  * unsubscribed, exactly once.

@@ -89,23 +89,20 @@ export class ByteWriter {
     this.bytes.set(bytes, at);
   }
 
-  /** Returns a copy of what was written, and begins anew. */
-  protected takeBytes(): Uint8Array {
-    const bytes = this.bytes.slice(0, this.length);
-    this.restart();
-    return bytes;
+  /** Returns a copy of what was written. */
+  protected toBytes(): Uint8Array {
+    return this.bytes.slice(0, this.length);
   }
 
   /** The same as a text, if that is short and this is Node. */
-  protected takeText(): string | undefined {
+  protected toText(): string | undefined {
     if (!NodeBuffer || this.length > SHORT_MESSAGE) return undefined;
     const { buffer, byteOffset } = this.bytes;
-    const text = NodeBuffer.from(buffer, byteOffset, this.length).toString('latin1', 0, this.length);
-    this.restart();
-    return text;
+    return NodeBuffer.from(buffer, byteOffset, this.length).toString('latin1', 0, this.length);
   }
 
-  private restart(): void {
+  /** Discards what was written. */
+  reset(): void {
     this.length = 0;
     if (!this.isAtHome) {
       // A WeakRef keeps its target until the last microtask has run. A loop that packs single values would fill the memory.

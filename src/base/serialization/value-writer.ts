@@ -136,13 +136,20 @@ export class ValueWriter extends ByteWriter {
   /** Returns the message, and begins the next. */
   take(): format.Packed {
     const { natives } = this;
-    this.shapes.reset(0);
-    this.lastKeys = this.texts = undefined;
-    if (natives.length === 0) return this.takeBytes();
-    this.natives = [];
-    this.attached = undefined;
     // While large buffers come and go, V8 collects all garbage whenever a new one is made, however small.
-    return [(this.rules.remote ? undefined : this.takeText()) ?? this.takeBytes(), ...natives];
+    const message: format.Packed =
+      natives.length === 0
+        ? this.toBytes()
+        : [(this.rules.remote ? undefined : this.toText()) ?? this.toBytes(), ...natives];
+    this.reset();
+    return message;
+  }
+
+  override reset(): void {
+    super.reset();
+    this.shapes.reset(0);
+    this.lastKeys = this.texts = this.attached = undefined;
+    if (this.natives.length > 0) this.natives = [];
   }
 
   private undo(length: number, natives: number, shapes: number): void {

@@ -34,7 +34,7 @@ export function packDown(frame: DownFrame, writer: ValueWriter, moved?: Transfer
     writer.size(values.length);
     for (let at = 0; at < values.length; at++) writer.write(values[at], moved);
   } catch (error) {
-    writer.take();
+    writer.reset();
     throw error;
   }
   return writer.take();

@@ -2,12 +2,13 @@ import type { LeaseId } from '../contract/task.js';
 import type { ReaderCache } from '../serialization/reader-cache.js';
 import type { Packed } from '../serialization/value-format.js';
 import { ValueReader } from '../serialization/value-reader.js';
+import { ProgressSlotReader } from './progress-slot.js';
 import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from './shared-memory.js';
 import type { MemoryUse, OutcomesFrame, PartsRun, UpFrame } from './worker-frames.js';
 
 /**
  * An entry of the outbox is a value, its kind, and its lease. An outcome goes on with its running time, and its child
- * tasks if it `HAS_CHILDREN`; a partial result with its number.
+ * tasks if it `HAS_CHILDREN`; a partial result with its number; a progress report with its version.
  */
 export const RESULT = 0;
 export const FAILURE = 1;
@@ -35,6 +36,7 @@ export class AnswerReader {
   private lastState = 0;
   private olderState = 0;
   private lease = 0;
+  private readonly progressSlot = new ProgressSlotReader();
   private readonly cache: ReaderCache | undefined;
 
   constructor(cache?: ReaderCache) {
@@ -57,6 +59,10 @@ export class AnswerReader {
    * tasks have printed has arrived. A worker that still adds answers gets one call more, because it is about to send them.
    */
   collect(shared: SharedMemory, isGone: boolean): UpFrame[] {
+    return [...this.collectOutbox(shared, isGone), ...this.progressSlot.poll(shared, this.messages)];
+  }
+
+  private collectOutbox(shared: SharedMemory, isGone: boolean): UpFrame[] {
     const now = shared.load(OUTBOX_STATE);
     const state = isGone || now === this.lastState ? now : this.olderState;
     this.olderState = this.lastState;
@@ -87,8 +93,10 @@ export class AnswerReader {
       if (kind === NEXT_RESULT) frames.nextResult(++this.lease, value, bytes);
       else if (kind === TIME) frames.addTime(value as number);
       else if (kind === MEMORY) frames.memory = value as MemoryUse;
-      else if (kind === PROGRESS) frames.progress(reader.number(), value);
-      else if (kind === PART) frames.part(reader.number(), reader.number(), value, bytes);
+      else if (kind === PROGRESS) {
+        const lease = reader.number();
+        if (this.progressSlot.receive(lease, reader.number())) frames.progress(lease, value);
+      } else if (kind === PART) frames.part(reader.number(), reader.number(), value, bytes);
       else {
         this.lease = reader.number();
         frames.outcome(flags, this.lease, reader.number(), value, bytes);

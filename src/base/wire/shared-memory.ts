@@ -12,6 +12,11 @@ export interface SharedMemory {
   publish(from: number, state: number): void;
   /** Copies the first bytes of the outbox. */
   copyOutbox(length: number): Uint8Array;
+  /** The latest throttled progress report. A copy is valid if `progressVersion` is the same before and after. */
+  readonly progress: Uint8Array;
+  /** Returns 0 if there is no report. */
+  progressVersion(): number;
+  writeProgress(version: number, bytes: Uint8Array): void;
 }
 
 /** Written by the worker: the lease after the one that it has claimed last. */
@@ -26,22 +31,30 @@ export const MAX_REVOCATIONS = 256;
 
 export const SHARED_CELLS: number = REVOCATIONS + 1 + 2 * MAX_REVOCATIONS;
 export const OUTBOX_BYTES = 0xffff;
+/** With its version, a progress report fills at most one page of a lease file. */
+export const PROGRESS_BYTES = 4092;
+/** Threads keep that version in one more cell. */
+const PROGRESS_VERSION = SHARED_CELLS;
 
 /** The number of messages that the outbox has sent, and its length, in one cell, so that they are read together. */
 export const outboxState = (messages: number, length: number): number => (messages << 16) | length;
 
 /** Allocates the memory for a thread; undefined if memory cannot be shared. */
 export const createSharedBuffer = (): SharedArrayBuffer | undefined =>
-  typeof SharedArrayBuffer === 'undefined' ? undefined : new SharedArrayBuffer(4 * SHARED_CELLS + OUTBOX_BYTES);
+  typeof SharedArrayBuffer === 'undefined'
+    ? undefined
+    : new SharedArrayBuffer(4 * (SHARED_CELLS + 1) + PROGRESS_BYTES + OUTBOX_BYTES);
 
 /** The memory that two threads share. */
 export class ThreadMemory implements SharedMemory {
   readonly outbox: Uint8Array;
+  readonly progress: Uint8Array;
   private readonly cells: Int32Array;
 
   constructor(buffer: SharedArrayBuffer) {
-    this.cells = new Int32Array(buffer, 0, SHARED_CELLS);
-    this.outbox = new Uint8Array(buffer, this.cells.byteLength);
+    this.cells = new Int32Array(buffer, 0, SHARED_CELLS + 1);
+    this.progress = new Uint8Array(buffer, this.cells.byteLength, PROGRESS_BYTES);
+    this.outbox = new Uint8Array(buffer, this.cells.byteLength + PROGRESS_BYTES);
   }
 
   load(cell: number): number {
@@ -59,5 +72,15 @@ export class ThreadMemory implements SharedMemory {
 
   copyOutbox(length: number): Uint8Array {
     return this.outbox.slice(0, length);
+  }
+
+  progressVersion(): number {
+    return this.load(PROGRESS_VERSION);
+  }
+
+  writeProgress(version: number, bytes: Uint8Array): void {
+    this.store(PROGRESS_VERSION, 0);
+    this.progress.set(bytes);
+    this.store(PROGRESS_VERSION, version);
   }
 }

@@ -5,9 +5,8 @@ import { unpack } from '../../base/serialization/pack-values.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import type { SchedulerDownFrame } from '../../base/wire/scheduler-frames.js';
 import type { WorkerWire } from '../../platform/platform-types.js';
-import { serializerOf } from '../call-hook.js';
+import { checkHooks, serializerOf } from '../hooks.js';
 import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
-import { checkHooks } from './check-hooks.js';
 import { exposeRole, requireFunction } from './expose-role.js';
 
 /**

@@ -16,9 +16,9 @@ import type { Packed } from '../../base/serialization/value-format.js';
 import { unpackDown } from '../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../base/wire/handshake.js';
 import type { WorkerWire } from '../../platform/platform-types.js';
+import { checkHooks } from '../hooks.js';
 import { MicrotaskGate } from '../microtask-gate.js';
 import { SolverRuntime } from '../solver-runtime.js';
-import { checkHooks } from './check-hooks.js';
 import { exposeRole, requireFunction } from './expose-role.js';
 
 /**

@@ -1,7 +1,7 @@
 import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
 import type { SolverHooks } from '../../base/contract/solver.js';
+import { checkHooks } from '../hooks.js';
 import { selectSolver } from '../select-solver.js';
-import { checkHooks } from './check-hooks.js';
 import { exposeModule } from './expose-solver.js';
 
 /**

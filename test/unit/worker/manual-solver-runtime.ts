@@ -3,6 +3,7 @@ import { isPacked } from '../../../src/base/serialization/value-format.js';
 import type { WorkerInit } from '../../../src/base/wire/handshake.js';
 import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
 import { createLeaseBlock } from '../../../src/base/wire/shared-lease-state.js';
+import { createSharedBuffer } from '../../../src/base/wire/shared-memory.js';
 import type { DownFrame, MemoryUse, OutcomesFrame, TasksFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
 import type { MicrotaskGate } from '../../../src/worker/microtask-gate.js';
 import { SolverRuntime } from '../../../src/worker/solver-runtime.js';
@@ -39,7 +40,7 @@ export class WorkerByHand {
         concurrency,
         setupData: undefined,
         block: this.block,
-        shared: undefined,
+        shared: createSharedBuffer(),
         clockOrigin: 0,
         reportsMemory: false,
         checkClones: true,

@@ -181,14 +181,14 @@ describe('credit', () => {
     expect(worker.words).not.toContain('0.');
   });
 
-  it('keeps what an Observable is ahead of it, and sends the rest before the end', async () => {
+  it('is not needed for the values of an Observable, but for its end', async () => {
     const worker = new WorkerByHand(() => range(0, 5)).start();
     worker.receive(task(0, 'a', 2));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0 1']);
+    expect(said(worker)).toEqual(['0+0:0 1 2 3 4']);
     worker.receive(credit(0, 9));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3 4', '0.']);
+    expect(said(worker)).toEqual(['0+0:0 1 2 3 4', '0.']);
   });
 
   it('keeps a million numbers of an Observable', async () => {
@@ -196,7 +196,7 @@ describe('credit', () => {
     const worker = new WorkerByHand(() => range(0, 1e6).pipe(tap({ complete: () => (isComplete = true) }))).start();
     worker.receive(task(0, 'a', 2));
     await play(worker);
-    expect([isComplete, said(worker)]).toEqual([true, ['0+0:0 1']]);
+    expect([isComplete, worker.outcomes]).toEqual([true, []]);
   });
 
   it('has room again for as much as it has sent', async () => {
@@ -224,7 +224,8 @@ describe('credit', () => {
     worker.receive(task(0, 'a', 16));
     await play(worker);
     expect(emitted).toBe(256 + 16 + 1);
-    expect(said(worker)).toEqual([expect.stringMatching(/^0\+0:/), '0!']);
+    const sentBytes = worker.said.reduce((sum, frame) => sum + (frame.type === 'parts' ? frame.bytes : 0), 0);
+    expect(sentBytes / 2 ** 20).toBeCloseTo(16);
     expect(failure(worker).message).toContain('256 MiB of results ahead');
   });
 
@@ -493,7 +494,7 @@ describe('giving up', () => {
     await play(worker);
     expect(closed).toHaveBeenCalledOnce();
     expect(source$.observed).toBe(false);
-    expect(said(worker)).toEqual(['0+0:1', '0!']);
+    expect(said(worker)).toEqual(['0+0:1 2', '0!']);
   });
 
   it.each([
@@ -536,3 +537,12 @@ function subscribeByHand(to: { next(n: number): void; complete(): void }): { uns
   to.complete();
   return { unsubscribe: () => undefined };
 }
+
+it('sends each result at once if no memory is shared', () => {
+  const source$ = new Subject<number>();
+  const worker = new WorkerByHand(() => source$, { welcome: { shared: undefined } }).start();
+  worker.receive(task(0, 'a', 1));
+  source$.next(1);
+  source$.next(2);
+  expect(said(worker)).toEqual(['0+0:1', '0+1:2']);
+});

@@ -11,6 +11,7 @@ import {
 import {
   OUTBOX_BYTES,
   OUTBOX_STATE,
+  PROGRESS_BYTES,
   REVOCATIONS,
   SHARED_CELLS,
   type SharedMemory,
@@ -21,12 +22,14 @@ import { openUnnamedFile } from './open-unnamed-file.js';
 const LOOK_MS = 0.05;
 
 /**
- * A copy of the file that stands for shared memory. It holds the marks of the link, the lease block, the cells and the
- * outbox. What the worker changes before each task is adjacent, so that one write does for it.
+ * A copy of the file that stands for shared memory. It holds a progress report, the marks of the link, the lease block,
+ * the cells and the outbox. What the worker changes before each task is adjacent, so that one write does for it.
  */
 class FileCopy {
   readonly block: LeaseBlock;
   readonly outbox: Uint8Array;
+  readonly progress: Uint8Array;
+  private readonly version: Int32Array;
   protected readonly marked: LeaseBlock;
   protected readonly cells: Int32Array;
   protected readonly bytes: Uint8Array;
@@ -36,11 +39,14 @@ class FileCopy {
 
   constructor(places: number) {
     const length = lengthOfBlock(places);
-    const buffer = new ArrayBuffer(4 * (2 * length + SHARED_CELLS) + OUTBOX_BYTES);
+    const start = 4 + PROGRESS_BYTES;
+    const buffer = new ArrayBuffer(start + 4 * (2 * length + SHARED_CELLS) + OUTBOX_BYTES);
     this.bytes = new Uint8Array(buffer);
-    this.marked = new Int32Array(buffer, 0, length);
-    this.block = new Int32Array(buffer, 4 * length, length);
-    this.cells = new Int32Array(buffer, 8 * length, SHARED_CELLS);
+    this.version = new Int32Array(buffer, 0, 1);
+    this.progress = new Uint8Array(buffer, 4, PROGRESS_BYTES);
+    this.marked = new Int32Array(buffer, start, length);
+    this.block = new Int32Array(buffer, start + 4 * length, length);
+    this.cells = new Int32Array(buffer, start + 8 * length, SHARED_CELLS);
     this.outbox = new Uint8Array(buffer, buffer.byteLength - OUTBOX_BYTES);
     this.endOfWorkerCells = this.cells.byteOffset + 4 * REVOCATIONS;
   }
@@ -53,6 +59,17 @@ class FileCopy {
   publish(from: number, state: number): void {
     this.write(this.outbox.byteOffset + from, (state & OUTBOX_BYTES) - from);
     this.cells[OUTBOX_STATE] = state;
+  }
+
+  progressVersion(): number {
+    this.read(0, 4 + PROGRESS_BYTES);
+    return this.version[0] as number;
+  }
+
+  writeProgress(version: number, bytes: Uint8Array): void {
+    this.version[0] = version;
+    this.progress.set(bytes);
+    this.write(0, 4 + bytes.length);
   }
 
   protected readCell(cell: number): number {
@@ -95,7 +112,7 @@ export class WorkerLeaseFile extends FileCopy implements LeaseFile {
     const now = performance.now();
     if (now - this.lookedAt >= LOOK_MS) {
       this.lookedAt = now;
-      this.read(0, this.marked.byteLength);
+      this.read(this.marked.byteOffset, this.marked.byteLength);
     }
     return this.marked;
   }
@@ -132,7 +149,7 @@ export class LinkLeaseFile extends FileCopy implements SharedMemory {
     this.read(block.byteOffset, block.byteLength);
     for (let at = 0; at < block.length; at += CELLS) marked[at] = block[at] as number;
     write(marked);
-    this.write(0, marked.byteLength);
+    this.write(marked.byteOffset, marked.byteLength);
   }
 
   /** Reads the file once more. The copy stays. */

@@ -1,5 +1,5 @@
 import type { SolverModule } from '../../../base/contract/solver.js';
-import { callHook, serializerOf } from '../../../worker/call-hook.js';
+import { callHook, serializerOf } from '../../../worker/hooks.js';
 
 /**
  * Returns a promise for a call that is not made. Each call gets a new one: a shared promise would retain everything

@@ -1,0 +1,31 @@
+import { openPool } from 'rearguard';
+import { firstValueFrom, take, toArray } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { fixture } from '../support/mission.js';
+
+const COUNT = 3000;
+const OBSERVABLES = ['rxjs', 'operators', 'observableFns'];
+
+describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isolation) => {
+  const open = () => openPool(fixture('blocking-source.worker.mjs'), { size: 1, isolation, grace: 30_000 });
+
+  it.each([...OBSERVABLES, 'generator', 'asyncGenerator'])('delivers what it emitted before: %s', async (solver) => {
+    await using pool = open();
+    const values = await firstValueFrom(pool.solve([COUNT], { solver }).pipe(take(COUNT), toArray()));
+    expect(values).toEqual([...Array(COUNT).keys()]);
+  });
+
+  it.each(OBSERVABLES)('sees its timeout in subscriber.closed: %s', async (solver) => {
+    await using pool = open();
+    const result = firstValueFrom(pool.solve([0], { solver, timeout: 200 }));
+    await expect(result).rejects.toMatchObject({ name: 'TaskTimeoutError' });
+    expect(await pool.run(0, { solver: 'unblocked' })).toBe(1);
+  });
+
+  it('delivers its last progress report, although that was throttled', async () => {
+    await using pool = open();
+    const abort = new AbortController();
+    const onProgress = ({ n }: { n: number }) => n === COUNT && abort.abort('arrived');
+    await expect(pool.run(COUNT, { solver: 'progress', onProgress, signal: abort.signal })).rejects.toBe('arrived');
+  });
+});
