@@ -5,7 +5,6 @@ import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
 /** Passes the events of a pool on to its observers. */
 export class ObserverHub {
   all: readonly Observer[] = [];
-  private readonly lost = new Set<WorkerId>();
   private readonly solvers = new Map<StreamId, string>();
 
   /** Adds an observer. Returns a function that removes it. */
@@ -56,12 +55,10 @@ export class ObserverHub {
   }
 
   workerLost(id: WorkerId, loss: ObservedLoss): void {
-    this.lost.add(id);
     for (const each of this.all) each.workerLost?.(id, loss);
   }
 
-  /** Reports that a worker has stopped, unless it was already reported as lost. */
-  workerLeft(id: WorkerId): void {
-    if (!this.lost.delete(id)) for (const each of this.all) each.workerStopped?.(id);
+  workerStopped(id: WorkerId): void {
+    for (const each of this.all) each.workerStopped?.(id);
   }
 }

@@ -44,23 +44,18 @@ export class FairClock implements SchedulerLike {
   }
 
   schedule<T>(work: (this: SchedulerAction<T>, state: T) => void, delay?: number, state?: T): Subscription {
-    const startSlice = (slice: () => void, ms: number): (() => void) => {
-      const timer = this.clock.schedule(slice, ms);
-      return () => timer.unsubscribe();
-    };
-    return new TimerAction((run, ms) => this.start(startSlice, run, ms), work).schedule(state, delay);
+    return new TimerAction((run, ms) => this.start(run, ms), work).schedule(state, delay);
   }
 
-  /** Like `schedule`, but with another kind of timer. `timer` returns a function that cancels it. */
-  start(timer: (work: () => void, ms: number) => () => void, work: () => void, delay: number): Subscription {
+  private start(work: () => void, delay: number): Subscription {
     const subscription = new Subscription();
     const slice = Math.min(LONGEST_SLICE_MS, Math.max(SHORTEST_SLICE_MS, delay / SLICES));
     let left = Math.max(0, delay);
-    let cancel: (() => void) | undefined;
+    let timer: Subscription | undefined;
     const next = (): void => {
       const ms = Math.min(slice, left);
       const begunAt = this.now();
-      cancel = timer(() => {
+      timer = this.clock.schedule(() => {
         left -= this.countedMs(begunAt, ms);
         // A smaller rest is a rounding error.
         if (left > 1e-6) return next();
@@ -71,7 +66,7 @@ export class FairClock implements SchedulerLike {
         });
       }, ms);
     };
-    subscription.add(() => cancel?.());
+    subscription.add(() => timer?.unsubscribe());
     next();
     return subscription;
   }

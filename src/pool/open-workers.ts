@@ -1,6 +1,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { inlineLinks } from '#inline';
 import {
+  afterPendingEvents,
   background,
   captureContext,
   carriers,
@@ -15,11 +16,12 @@ import { cloneOption } from '../base/serialization/clone-option.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../platform/default-timeouts.js';
+import { FairClock } from '../platform/fair-clock.js';
 import { refusal } from '../platform/option-rules.js';
-import { Crew, type CrewEvents } from '../workers/crew.js';
+import { timerScheduler } from '../platform/timer-scheduler.js';
 import type { OpenLink } from '../workers/link/link.js';
 import { threadLinks } from '../workers/link/thread/thread-link.js';
-import type { StartTimer } from '../workers/timers.js';
+import { Supervisor, type SupervisorConfig } from '../workers/supervisor.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 
 /**
@@ -75,42 +77,31 @@ const INLINE_WARNING =
 export const clockOf = ({ kind }: Pick<CheckedWorker, 'kind'>): SchedulerLike =>
   kind === 'inline' ? rxjsClock : wallClock;
 
-/** Wraps a kind of timer so that it does not count time in which this thread was blocked. */
-const withFairClock =
-  (timer: StartTimer): StartTimer =>
-  (work, ms) => {
-    const waiting = fairClock.start(timer, work, ms);
-    return () => waiting.unsubscribe();
-  };
-
-const inlineBackoff: StartTimer = (work, ms) => {
-  const waiting = rxjsTimer(work, ms, false);
-  return () => waiting.unsubscribe();
-};
-
-/** Creates the workers of a pool. They are started, even later ones, in the present async context. */
-export function createCrew(
+/** Creates the supervisor of a pool. It starts all workers, including later ones, in the current async context. */
+export function createSupervisor(
   options: CheckedPoolOptions,
   open: OpenLink,
   clock: SchedulerLike,
-  events: CrewEvents,
   isOneOff = false,
-): Crew {
+): Supervisor {
   const inContext = captureContext();
-  const timers =
-    clock === wallClock
-      ? { background, fair: withFairClock, seed: Math.random() }
-      : clock === rxjsClock && { backoff: inlineBackoff };
-  return new Crew(
-    {
-      ...options,
-      fair: undefined,
-      ...timers,
-      clock,
-      isOneOff,
-      warn,
-      open: (id, told) => inContext(() => open(id, told)),
-    },
-    events,
-  );
+  return new Supervisor({
+    ...options,
+    ...timingOf(clock),
+    clock,
+    isOneOff,
+    warn,
+    open: (id, events) => inContext(() => open(id, events)),
+  });
+}
+
+function timingOf(clock: SchedulerLike): Pick<SupervisorConfig, 'backgroundClock' | 'timeoutClock' | 'seed'> {
+  if (clock === wallClock) {
+    const backgroundClock = timerScheduler(clock.now, (work, ms) => ({ unsubscribe: background(work, ms) }));
+    return { backgroundClock, timeoutClock: new FairClock(backgroundClock, afterPendingEvents), seed: Math.random() };
+  }
+  const backgroundClock =
+    clock === rxjsClock ? timerScheduler(clock.now, (work, ms) => rxjsTimer(work, ms, false)) : clock;
+  // Without a thread, only the timeout keeps the process alive while a worker stops. The fixed seed makes tests repeatable.
+  return { backgroundClock, timeoutClock: clock, seed: 0 };
 }

@@ -9,6 +9,10 @@ import { cloneOption } from '../base/serialization/clone-option.js';
 import type { Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
 import { type SerializerOffer, serializerMisfit } from '../base/wire/serializer-sample.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import type { ObserverHub } from '../dispatch/observer-hub.js';
+import type { Members } from '../quorum/members.js';
+import type { Supervisor } from '../workers/supervisor.js';
 import { Calls } from './calls.js';
 import { TaskDurations, ThroughputMeter } from './metrics.js';
 import { type CheckedPoolOptions, type Limit, solverNameError } from './options/check-options.js';
@@ -17,17 +21,21 @@ import { Shutdown } from './shutdown.js';
 import { countsBySolver, statusOf, withText } from './status.js';
 import { Feeds, type FeedsConfig } from './streams/feeds.js';
 import { WaitingForWorkers } from './waiting-for-workers.js';
-import { WorkerEvents, type WorkerEventsPool, type WorkerStages } from './worker-events.js';
+import { connectWorkers } from './worker-events.js';
 
 /** The stages of one pool, assembled by `createPool`. */
-export interface PoolStages extends WorkerStages {
+export interface PoolStages {
+  readonly crew: Supervisor;
+  readonly dispatcher: Dispatcher;
+  readonly membership: Members;
+  readonly observers: ObserverHub;
+  warn(message: string): void;
   /** The workers that were given up, but still run a native call. */
   readonly lingering: { readonly count: number } | undefined;
 }
 
 /** What the stages report to the engine. */
 export interface StageEvents {
-  readonly workers: WorkerEvents;
   /** Takes the lines that workers print. */
   readonly logs$: Subject<LogLine>;
   /** The plan state has changed: something was settled, queued, or has ended. */
@@ -47,10 +55,9 @@ export interface CoreConfig extends Pick<FeedsConfig, 'sourceOptions' | 'now' | 
 }
 
 /** Runs a pool from its start to its end. */
-export class PoolEngine implements StageEvents, WorkerEventsPool {
+export class PoolEngine implements StageEvents {
   readonly changed$: Subject<void> = new Subject();
   readonly logs$: Subject<LogLine> = new Subject();
-  readonly workers: WorkerEvents = new WorkerEvents(this);
   readonly stages: PoolStages;
   readonly shutdown: Shutdown;
   private readonly feeds: Feeds;
@@ -99,7 +106,7 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
         workers: crew,
         streams: this.feeds,
         calls: this.calls,
-        quorum$: this.quorum$,
+        quorum$: membership.summary$,
         status: () => this.status(),
       },
       options.stopTimeout,
@@ -110,9 +117,9 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
     this.shutdown.stopped$.subscribe(() => queueMicrotask(() => this.logs$.complete()));
     this.waiting = new WaitingForWorkers({
       ...config,
-      outage: () => this.workers.presentOutage,
-      isReady: () => crew.isReady,
-      refusal: () => this.shutdown.rejection(),
+      workers: crew,
+      changed$: this.changed$,
+      rejection: () => this.shutdown.rejection(),
       hasQueued: () => this.queued > 0 && !dispatcher.isPaused,
       failCalls: (reason) => {
         for (const { id: feed } of this.calls.streams) dispatcher.cancelQueued(feed, reason);
@@ -120,7 +127,14 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
       failStreams: (error) => dispatcher.isPaused || this.feeds.cancelWaiting(error),
       changed: () => this.changed(),
     });
-    crew.start();
+    connectWorkers({
+      ...parts,
+      workers: crew,
+      members: membership,
+      offered: (offer, values) => this.offered(offer, values),
+      fail: (error) => this.failAll(error),
+      teardownFailed: (message, cause) => this.shutdown.recordTeardownError(message, cause),
+    });
     this.changed();
   }
 
@@ -141,7 +155,7 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
   }
 
   get size(): number {
-    return this.stages.membership.size;
+    return this.stages.crew.size;
   }
 
   idle(): Promise<void> {
@@ -164,11 +178,11 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
   }
 
   status(): PoolStatus {
-    const { membership, dispatcher } = this.stages;
+    const { crew, dispatcher } = this.stages;
     const lingering = this.stages.lingering?.count ?? 0;
     const closing = (this.shutdown.state.early ?? this.shutdown.state.cancellation) !== undefined;
-    const { lostWorkers } = this.workers;
-    const workers = membership.workerStatus();
+    const { lostWorkers } = crew;
+    const workers = crew.status();
     const rest = { closing, dropped: this.feeds.dropped, lostWorkers, lingering, workers };
     const counts = statusOf(this.phase, dispatcher, (feed) => this.feeds.total(feed), rest);
     const { durations } = this;
@@ -231,7 +245,6 @@ export class PoolEngine implements StageEvents, WorkerEventsPool {
    */
   changed(): void {
     const { feeds, calls, shutdown, waiting } = this;
-    waiting.update();
     this.stages.crew.keepProcessAlive(
       feeds.size > 0 || calls.pending > 0 || shutdown.state.step !== 'open' || waiting.isAwaited,
     );

@@ -14,14 +14,14 @@ import {
 } from 'rxjs';
 import { warn } from '#platform';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
-import type { Quorum } from '../base/contract/quorum.js';
 import { PoolClosedError, TeardownError } from '../base/errors/error-classes.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { LONGEST_MS } from '../platform/option-rules.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
+import type { QuorumSummary } from '../quorum/members.js';
 import { termination } from '../quorum/termination.js';
-import type { Crew } from '../workers/crew.js';
+import type { Supervisor } from '../workers/supervisor.js';
 import type { Calls } from './calls.js';
 import type { Ending } from './pool-types.js';
 import type { Feeds } from './streams/feeds.js';
@@ -46,11 +46,11 @@ interface ShutdownState {
 }
 
 interface PoolParts {
-  readonly workers: Crew;
+  readonly workers: Supervisor;
   readonly dispatcher: Dispatcher;
   readonly streams: Feeds;
   readonly calls: Calls;
-  readonly quorum$: Observable<Quorum>;
+  readonly quorum$: Observable<QuorumSummary>;
   readonly changed$: Observable<void>;
   changed(): void;
   status(): PoolStatus;

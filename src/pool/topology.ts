@@ -3,9 +3,9 @@ import { captureContext, channels, warn } from '#platform';
 import { Dispatcher } from '../dispatch/dispatcher.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';
-import { PoolMembership } from '../quorum/pool-members.js';
+import { Members } from '../quorum/members.js';
 import type { OpenLink } from '../workers/link/link.js';
-import { createCrew } from './open-workers.js';
+import { createSupervisor } from './open-workers.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
 import { PoolEngine } from './pool-engine.js';
 import { engineSettings } from './stage-settings.js';
@@ -30,9 +30,9 @@ export function createPool(
   const settings = engineSettings(options, clock);
   return new PoolEngine(settings, (engine) => {
     // Quorum: the states of all schedulers and workers. The shutdown of the engine asks it whether the pool is over.
-    const membership = new PoolMembership();
+    const membership = new Members();
     // Crew: its answers and losses go to the dispatcher, and its states to the quorum (`worker-events.ts`).
-    const crew = createCrew(options, open, clock, engine.workers, isOneOff);
+    const crew = createSupervisor(options, open, clock, isOneOff);
     // Dispatch: pulls tasks from the schedulers, hands them to the crew, and gives their outcomes to the results.
     const dispatcher = new Dispatcher({
       options,

@@ -1,86 +1,103 @@
-import type { Subscription } from 'rxjs';
-import type { Outage } from '../workers/crew.js';
-import type { Ending } from './pool-types.js';
+import {
+  distinctUntilChanged,
+  EMPTY,
+  filter,
+  interval,
+  map,
+  merge,
+  type Observable,
+  of,
+  type SchedulerLike,
+  Subject,
+  startWith,
+  switchMap,
+  take,
+} from 'rxjs';
+import type { Outage } from '../workers/circuit-breaker.js';
+import type { Supervisor } from '../workers/supervisor.js';
 import { noWorkersError } from './worker-events.js';
 
 /**
- * Calls wait so long in an outage. To refuse them at once would let a loop that tries again starve the event loop, and
- * with it the start of the next worker.
+ * How long calls wait during an outage. If they were rejected immediately, a retry loop would starve the event loop, and
+ * the next worker could never start.
  */
-const REVIEW_MS = 250;
+const REJECT_MS = 250;
+
+type Failure = { readonly error: unknown };
 
 export interface WaitingPool {
+  readonly workers: Supervisor;
+  readonly clock: SchedulerLike;
   readonly outageTimeout: number;
-  now(): number;
-  after(ms: number, work: () => void): Subscription;
-  outage(): Outage | undefined;
-  /** Whether the workers are up. */
-  isReady(): boolean;
-  /** Why the pool takes no more tasks. */
-  refusal(): Ending;
-  /** Whether tasks wait for a worker. */
+  /** Emits after each change of the pool. */
+  readonly changed$: Observable<void>;
+  changed(): void;
+  /** Why the pool accepts no more tasks, if it does not. */
+  rejection(): Failure | undefined;
+  /** Whether tasks are waiting for a worker. */
   hasQueued(): boolean;
   failCalls(error: unknown): void;
   failStreams(error: unknown): void;
-  changed(): void;
 }
 
-/** Settles `pool.ready`, and ends the wait of calls and streams if no worker can be started. */
+/** Settles `pool.ready`, and fails the calls and streams that are waiting while no worker can be started. */
 export class WaitingForWorkers {
-  private pending: { readonly promise: Promise<void>; settle(ending: Ending): void } | undefined;
-  private timer: Subscription | undefined;
+  private pending: Promise<void> | undefined;
+  private readonly timedOut$ = new Subject<Failure>();
   private readonly pool: WaitingPool;
 
   constructor(pool: WaitingPool) {
     this.pool = pool;
+    const { outage$ } = pool.workers.breaker;
+    const isWaiting$ = pool.changed$.pipe(
+      startWith(undefined),
+      map(() => this.isAwaited || pool.hasQueued()),
+    );
+    outage$
+      .pipe(
+        switchMap((outage) => (outage ? isWaiting$ : of(false))),
+        distinctUntilChanged(),
+        switchMap((isWaiting) => (isWaiting ? interval(REJECT_MS, pool.clock) : EMPTY)),
+      )
+      .subscribe(() => this.failWaiting(outage$.value as Outage));
   }
 
-  /** Whether a promise of `ready` has not settled. */
+  /** Whether a promise returned by `ready` is pending. */
   get isAwaited(): boolean {
     return this.pending !== undefined;
   }
 
   ready(): Promise<void> {
-    if (this.pending) return this.pending.promise;
-    let settle!: (ending: Ending) => void;
+    if (this.pending) return this.pending;
+    const { pool } = this;
+    const decided$ = pool.changed$.pipe(
+      map(() => pool.rejection()),
+      filter((failure) => failure !== undefined || pool.workers.isReady),
+    );
     const promise = new Promise<void>((resolve, reject) => {
-      settle = (ending) => (ending ? reject(ending.error) : resolve());
+      merge(decided$, this.timedOut$)
+        .pipe(take(1))
+        .subscribe((failure) => {
+          this.pending = undefined;
+          if (failure) reject(failure.error);
+          else resolve();
+          pool.changed();
+        });
     });
-    // To read the property is not to await it.
+    // Reading `pool.ready` without awaiting it must not cause an unhandled rejection.
     promise.catch(() => undefined);
-    this.pending = { promise, settle };
-    this.pool.changed();
+    this.pending = promise;
+    pool.changed();
     return promise;
   }
 
-  /** Must be called after each change of the pool. */
-  update(): void {
+  private failWaiting({ loss, since }: Outage): void {
     const { pool } = this;
-    if (this.pending && (pool.refusal() || pool.isReady())) this.settle(pool.refusal());
-    if (!this.timer && !pool.outage()) return;
-    if (this.pending || pool.hasQueued()) this.timer ??= pool.after(REVIEW_MS, () => this.review());
-    else {
-      this.timer?.unsubscribe();
-      this.timer = undefined;
-    }
-  }
-
-  private review(): void {
-    const { pool } = this;
-    const outage = pool.outage();
-    this.timer = undefined;
-    if (!outage) return;
-    const error = noWorkersError(outage.loss);
-    if (pool.now() - outage.since >= pool.outageTimeout) {
-      this.settle({ error });
+    const error = noWorkersError(loss);
+    if (pool.clock.now() - since >= pool.outageTimeout) {
+      this.timedOut$.next({ error });
       pool.failStreams(error);
     }
     pool.failCalls(error);
-    pool.changed();
-  }
-
-  private settle(ending: Ending): void {
-    this.pending?.settle(ending);
-    this.pending = undefined;
   }
 }

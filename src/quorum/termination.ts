@@ -1,5 +1,5 @@
 import { combineLatest, concat, first, map, type Observable } from 'rxjs';
-import type { Quorum } from '../base/contract/quorum.js';
+import type { QuorumSummary } from './members.js';
 
 /** What the end of a run depends on, apart from the quorum. */
 export interface RunProgress {
@@ -23,7 +23,7 @@ export type Verdict = 'wait' | 'stop' | 'complete';
  * A solver that continues with a cancelled task may never be idle again. Its worker is told to stop all the same, and
  * is terminated if it does not.
  */
-export function verdict(quorum: Quorum, { quiet, drained, abandoned = false }: RunProgress): Verdict {
+export function verdict(quorum: QuorumSummary, { quiet, drained, abandoned = false }: RunProgress): Verdict {
   if (!quiet) return 'wait';
   if (quorum.allStopped) return drained ? 'complete' : 'stop';
   return quorum.allIdle || abandoned ? 'stop' : 'wait';
@@ -35,7 +35,10 @@ export function verdict(quorum: Quorum, { quiet, drained, abandoned = false }: R
  *
  * Subscribe when no more work can come from outside. Before that, the verdict would not be final.
  */
-export function termination(quorum$: Observable<Quorum>, accounts$: Observable<RunProgress>): Observable<Verdict> {
+export function termination(
+  quorum$: Observable<QuorumSummary>,
+  accounts$: Observable<RunProgress>,
+): Observable<Verdict> {
   const verdict$ = combineLatest([quorum$, accounts$], verdict);
   return concat(
     verdict$.pipe(

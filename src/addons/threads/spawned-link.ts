@@ -13,7 +13,7 @@ function privateOf(thread: unknown, name: string): unknown {
 
 /**
  * The link to a worker that the user's function spawns. Its tasks are functions that run on this thread, so no frame
- * travels: the crew only counts them.
+ * travels: the supervisor only counts them.
  */
 export class SpawnedLink<W> implements Link {
   readonly id: number;
@@ -64,7 +64,7 @@ export class SpawnedLink<W> implements Link {
     return 0;
   }
 
-  /** Tells the crew that a task has ended. Returns false if the worker is gone. */
+  /** Tells the supervisor that a task has ended. Returns false if the worker is gone. */
   answer(task: object): boolean {
     if (this.phase === 'gone') return false;
     this.tasks.delete(task);
@@ -129,7 +129,7 @@ export class SpawnedLink<W> implements Link {
   private lose(loss: Loss): void {
     if (this.error) return void this.end(this.error, 'none');
     const atStart = this.phase === 'starting';
-    // The crew is told at once: a thread in a native call may take long to end.
+    // The supervisor is told at once: a thread in a native call may take long to end.
     this.gone = this.end(this.errorOf(loss), 'all');
     this.events.lost(atStart ? { ...loss, atStart, atLoad: true } : loss);
   }

@@ -4,7 +4,7 @@ import { captureContext, warn } from '#platform';
 import { ArrayQueue } from '../../base/collections/array-queue.js';
 import { PoolClosedError, QueueFullError, SpawnError } from '../../base/errors/error-classes.js';
 import { callable } from '../../platform/option-rules.js';
-import { Crew, type CrewConfig, type LinkEvents, type Loss } from '../../pool/extension.js';
+import { type LinkEvents, type Loss, Supervisor } from '../../pool/extension.js';
 import type { PoolEvent, QueuedTask } from './pool-types.js';
 import { SpawnedLink } from './spawned-link.js';
 
@@ -44,7 +44,7 @@ const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
 const ignore = (): void => undefined;
 
 /**
- * The interface of threads.js in front of a crew, which starts and replaces the workers.
+ * The interface of threads.js in front of a supervisor, which starts and replaces the workers.
  *
  * The dispatch of the other pools is not used: it sends tasks ahead and repeats them, and these tasks are functions
  * that stay on this thread and run once.
@@ -78,41 +78,39 @@ export class ThreadPool<W> {
     return () => subscription.unsubscribe();
   });
   private readonly settings: Settings;
-  private readonly crew: Crew;
+  private readonly supervisor: Supervisor;
 
   constructor(spawnWorker: () => PromiseLike<W>, settings: Settings) {
     this.settings = settings;
     const inContext = captureContext();
-    const config: CrewConfig = {
+    this.supervisor = new Supervisor({
       size: { min: settings.size, max: settings.size },
+      concurrency: settings.concurrency,
+      spareWorkers: 0,
       idleTimeout: Number.POSITIVE_INFINITY,
       // These workers have no teardown to wait for.
       stopTimeout: 0,
       recycle: {},
       open: (id, events) => inContext(() => this.open(id, events, spawnWorker)),
       clock: asyncScheduler,
+      backgroundClock: asyncScheduler,
+      timeoutClock: asyncScheduler,
       seed: Math.random(),
+      isOneOff: false,
       warn,
-    };
-    this.crew = new Crew(config, {
-      frame: (_, { type }) => {
-        if (type !== 'ready') return;
-        this.timeouts = undefined;
-        this.workersChanged();
-      },
-      lost: (id, loss) => this.lost(id, loss),
-      outage: (outage) => outage && this.failBacklog(outage.loss),
-      noWorkersLeft: (loss) => this.fail(loss.cause ?? noWorkersError(loss)),
-      joined: ignore,
-      startCancelled: ignore,
-      state: ignore,
-      retiring: ignore,
-      workerExited: ignore,
     });
-    this.crew.start();
+    this.supervisor.events$.subscribe((event) => {
+      if (event.type === 'exit' && event.loss) this.lost(event.worker.id, event.loss);
+      if (event.type !== 'ready') return;
+      this.timeouts = undefined;
+      this.workersChanged();
+    });
+    this.supervisor.breaker.outage$.subscribe((outage) => outage && this.failBacklog(outage.loss));
+    this.supervisor.breaker.fatal$.subscribe((loss) => this.fail(loss.cause ?? noWorkersError(loss)));
+    this.supervisor.start();
     // threads.js throws here if the file is missing, and programs fall back on that.
     if (!this.links.every(({ thrown }) => thrown)) return;
-    this.crew.stop();
+    this.supervisor.stop();
     throw this.links[0]?.thrown?.error;
   }
 
@@ -187,7 +185,7 @@ export class ThreadPool<W> {
   }
 
   private workersChanged(): void {
-    if (!this.isInitialized && this.crew.isReady) {
+    if (!this.isInitialized && this.supervisor.isReady) {
       this.isInitialized = true;
       this.events$.next({ type: 'initialized', size: this.settings.size });
     }
@@ -219,7 +217,7 @@ export class ThreadPool<W> {
     const { id, run } = job.task;
     job.workerID = this.links.indexOf(link) + 1;
     const none = { attempts: undefined, timed: false, credit: 0 };
-    this.crew.send(link.id, { type: 'tasks', first: id, ids: id, values: [job], ...none });
+    this.supervisor.send(link.id, { type: 'tasks', first: id, ids: id, values: [job], ...none });
     this.events$.next({ type: 'taskStart', taskID: id, workerID: job.workerID });
     // A listener may have terminated the pool.
     if (!this.jobs.has(job)) return;
@@ -280,11 +278,11 @@ export class ThreadPool<W> {
     }
     const isTimeout = cause instanceof Error && cause.message.startsWith(NO_INIT);
     if (!isTimeout || this.timeouts === undefined || ++this.timeouts < this.settings.size) return this.workersChanged();
-    this.crew.stop();
+    this.supervisor.stop();
     this.fail(cause);
   }
 
-  /** Fails the jobs that have not begun. The crew keeps trying, and later jobs wait for its next try. */
+  /** Fails the jobs that have not begun. The supervisor keeps trying, and later jobs wait for its next try. */
   private failBacklog(loss: Loss): void {
     const error = noWorkersError(loss);
     const jobs = [...this.due.takeUpTo(this.due.size), ...this.waiting];
@@ -305,7 +303,7 @@ export class ThreadPool<W> {
   private end(): void {
     const remainingQueue = [...this.waiting].map(({ task }) => task);
     this.rejectAll(new PoolClosedError('Pool has been terminated before task was run.'));
-    this.crew.stop();
+    this.supervisor.stop();
     this.ended = Promise.all([...this.leaving, ...this.links.map(({ gone }) => gone)]);
     this.events$.next({ type: 'terminated', remainingQueue });
     this.events$.complete();

@@ -36,6 +36,9 @@ export interface ResourceLimits {
  * The old worker gets no new tasks, finishes the tasks that it has, runs `teardown` and stops. Then its replacement
  * starts, so `setup` can acquire what `teardown` has released, such as a lock or a port. In the meantime, tasks go to
  * the other workers or wait in the queue.
+ *
+ * There is one exception, so that an endless task cannot block the pool. With `concurrency` above 1, the replacement
+ * waits at most two minutes for the old worker, if `spareWorkers` allows another worker.
  */
 export interface Recycle {
   /**

@@ -1,4 +1,5 @@
 import type { Subscription } from 'rxjs';
+import { BehaviorSubject } from 'rxjs';
 import { warn } from '#platform';
 import type { StopRequest, Supplier } from '../../base/contract/pipeline.js';
 import type { MemberState } from '../../base/contract/quorum.js';
@@ -10,8 +11,7 @@ import type { PoolClosedError, StreamCounts } from '../../base/errors/error-clas
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import { type EarlyEnd, incompleteError, interruptionWarning } from '../../quorum/early-end.js';
-import type { PoolMembership } from '../../quorum/pool-members.js';
-import type { MemberHandle } from '../../quorum/quorum-members.js';
+import type { Members } from '../../quorum/members.js';
 import type { ResultSink, SinkEvents } from '../../results/result-sink.js';
 import { NO_SOURCE } from '../calls.js';
 import type { Ending, FeedHandle, FeedRequest } from '../pool-types.js';
@@ -21,7 +21,7 @@ import { OutcomeRelay } from './outcome-relay.js';
 /** The parts of the pool that a feed uses. */
 export interface FeedPool {
   readonly dispatcher: Dispatcher;
-  readonly membership: PoolMembership;
+  readonly membership: Members;
   /** Limits for schedulers that run in threads of their own. */
   readonly sourceOptions: SourceStartOptions;
   now(): number;
@@ -82,7 +82,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   /** Closes the source while it is still being opened. */
   private openingSource: Pick<Source, 'close'> | undefined;
   private stopListening: (() => void) | undefined;
-  private member: MemberHandle | undefined;
+  private member: BehaviorSubject<MemberState> | undefined;
 
   /** `ended` is called once, when all tasks are delivered and the scheduler is gone. */
   constructor(id: StreamId, request: FeedRequest, pool: FeedPool, ended: (feed: FeedLifecycle) => void) {
@@ -262,7 +262,7 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
 
   /** Removes the scheduler from the quorum. The scheduler of a mission stays a member to the end. */
   leaveQuorum(): void {
-    if (!this.request.isMission) this.member?.leave();
+    if (!this.request.isMission) this.member?.complete();
   }
 
   /** Called when the consumer takes results after they were delivered. */
@@ -447,8 +447,9 @@ export class FeedLifecycle implements FeedHandle, SinkEvents, Stage, Supplier {
   }
 
   private reportScheduler(state: MemberState): void {
-    if (this.member) this.member.report(state);
-    else this.member = this.pool.membership.addScheduler(this.id, state);
+    if (this.member) return this.member.next(state);
+    this.member = new BehaviorSubject(state);
+    this.pool.membership.add('scheduler', this.id, this.member);
   }
 
   private reportEnding(): void {

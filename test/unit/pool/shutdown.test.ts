@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import type { MemberState } from '../../../src/base/contract/quorum.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { PoolEngine } from '../../../src/pool/pool-engine.js';
-import { quorumOf } from '../../../src/quorum/quorum-members.js';
+import { quorumOf } from '../../../src/quorum/members.js';
 import { latest } from '../../support/mission.js';
 import { waitFor } from '../../support/wait-for.js';
 

@@ -1,7 +1,7 @@
 import { BehaviorSubject, type Observable, shareReplay } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { MemberState } from '../../../src/base/contract/quorum.js';
-import { quorumOf } from '../../../src/quorum/quorum-members.js';
+import { quorumOf } from '../../../src/quorum/members.js';
 import { type RunProgress, termination, verdict } from '../../../src/quorum/termination.js';
 import { marbles } from './marbles.js';
 

@@ -1,0 +1,149 @@
+import {
+  BehaviorSubject,
+  distinctUntilChanged,
+  EMPTY,
+  map,
+  type Observable,
+  type SchedulerLike,
+  Subject,
+  switchMap,
+  take,
+  timer,
+} from 'rxjs';
+import { describeThrown } from '../base/errors/describe-thrown.js';
+import type { Loss } from './link/link.js';
+
+/** What a lost worker passes on to its replacement. */
+export interface Slot {
+  /** Number of consecutive workers that failed by themselves. A crash during a task counts against the task instead. */
+  failures: number;
+  /** When `failures` reached `MAX_FAILURES`. */
+  downSince: number;
+  /** Whether the slot was added to resolve a deadlock, so that it may exceed `size.max`. */
+  isSpare: boolean;
+}
+
+/** A period in which there is no worker and none can be started. */
+export interface Outage {
+  /** The latest failure. */
+  readonly loss: Loss;
+  /** When the outage began. A worker that becomes ready and fails again does not reset this. */
+  readonly since: number;
+}
+
+export interface BreakerConfig {
+  readonly clock: SchedulerLike;
+  readonly backgroundClock: SchedulerLike;
+  /** The start of the jitter sequence, from 0 to 1. */
+  readonly seed: number;
+  /** Whether the workers serve a single run. If so, a `setup` that has never succeeded is fatal. */
+  readonly isOneOff: boolean;
+  warn(message: string): void;
+}
+
+/** Number of consecutive failures after which a slot is down. */
+const MAX_FAILURES = 3;
+const INITIAL_DELAY_MS = 50;
+const MAX_DELAY_MS = 5_000;
+/** Minimum time between two warnings about a shortage of workers. */
+const WARNING_MS = 10_000;
+
+/**
+ * Returns the milliseconds until a lost worker is replaced: capped exponential backoff, with the "equal jitter" of Marc
+ * Brooker's "Exponential Backoff And Jitter" (2015).
+ *
+ * @param jitter - from 0 to 1
+ */
+export const restartDelay = (failures: number, jitter = 0): number =>
+  failures <= 1 ? 0 : Math.ceil(Math.min(MAX_DELAY_MS, INITIAL_DELAY_MS * 2 ** (failures - 2)) * (1 - jitter / 2));
+
+/**
+ * Returns element `index` of a sequence of numbers from 0 to 1. It advances by the golden ratio, so neighbouring
+ * elements are always far apart, which random numbers do not guarantee.
+ */
+export const jitter = (seed: number, index: number): number => (seed + 0.618034 * index) % 1;
+
+/**
+ * Tracks the slots whose workers keep failing. Such a slot is _down_. After a backoff, one of them starts a worker, the
+ * _probe_. Once that is ready, all of them are filled again.
+ */
+export class CircuitBreaker {
+  readonly down: Set<Slot> = new Set();
+  /** Emits for each failure during an outage, and `undefined` while there is none. */
+  readonly outage$: BehaviorSubject<Outage | undefined> = new BehaviorSubject<Outage | undefined>(undefined);
+  /** Emits the last failure if all slots are down and there is no reason to keep trying. */
+  readonly fatal$: Subject<Loss> = new Subject();
+  /** The loss that last took a slot down. */
+  private lastFailure: { readonly loss: Loss; readonly wasIdle: boolean } | undefined;
+  /** Whether a worker has been ready or, in a long-lived pool, has at least loaded its file. */
+  private canRecover = false;
+  private warnedAt: number | undefined;
+  private readonly config: BreakerConfig;
+
+  constructor(config: BreakerConfig) {
+    this.config = config;
+  }
+
+  /** Emits whenever a probe is due. `isProbing$` must emit after each change of `down`. */
+  probes(isProbing$: Observable<boolean>, keepsAlive$: Observable<boolean>): Observable<unknown> {
+    const { clock, backgroundClock, seed } = this.config;
+    const backoff = ({ failures }: Slot): Observable<unknown> => {
+      const dueAt = clock.now() + restartDelay(failures, jitter(seed, failures - MAX_FAILURES));
+      return keepsAlive$.pipe(
+        switchMap((keepsAlive) => timer(dueAt - clock.now(), keepsAlive ? clock : backgroundClock)),
+        take(1),
+      );
+    };
+    return isProbing$.pipe(
+      map((isProbing) => (isProbing ? undefined : [...this.down][0])),
+      distinctUntilChanged(),
+      switchMap((slot) => (slot ? backoff(slot) : EMPTY)),
+    );
+  }
+
+  /** Records that a worker is ready. If it was the probe, returns the other slots that were down. */
+  recordReady(slot: Slot): Slot[] {
+    this.canRecover = true;
+    if (!this.down.delete(slot)) return [];
+    // The slots keep their counts, so one more failure takes each of them down again.
+    const others = [...this.down];
+    this.down.clear();
+    return others;
+  }
+
+  /** Records that a worker has failed by itself. */
+  recordFailure(slot: Slot, loss: Loss, wasIdle: boolean): void {
+    const now = this.config.clock.now();
+    this.canRecover ||= !this.config.isOneOff && !loss.atLoad;
+    if (++slot.failures < MAX_FAILURES) return;
+    if (slot.failures === MAX_FAILURES) {
+      slot.downSince = now;
+      // A new shortage gets a new warning.
+      if (this.down.size === 0 && now - (this.warnedAt ?? now) > WARNING_MS) this.warnedAt = undefined;
+    }
+    this.down.add(slot);
+    this.lastFailure = { loss, wasIdle };
+  }
+
+  /** Warns about slots that are down, and reports an outage or its end. */
+  report(isAllDown: boolean): void {
+    if (!this.lastFailure) return;
+    const { loss, wasIdle } = this.lastFailure;
+    if (!this.canRecover) {
+      if (isAllDown) this.fatal$.next(loss);
+      return;
+    }
+    if (this.down.size > 0 && this.warnedAt === undefined) {
+      this.warnedAt = this.config.clock.now();
+      this.config.warn(shortageWarning(loss));
+    }
+    // If a worker was lost while it was idle, the next one may well be able to run tasks.
+    const isOutage = isAllDown && !wasIdle;
+    const outage = isOutage ? { loss, since: Math.max(...[...this.down].map((slot) => slot.downSince)) } : undefined;
+    if (outage?.loss !== this.outage$.value?.loss) this.outage$.next(outage);
+  }
+}
+
+const shortageWarning = ({ reason, cause }: Loss): string =>
+  `the pool is short of workers, and keeps trying to start them: the last one ${reason}` +
+  (cause === undefined ? '' : ` (${describeThrown(cause)})`);

@@ -1,0 +1,287 @@
+import {
+  BehaviorSubject,
+  debounceTime,
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  filter,
+  ignoreElements,
+  map,
+  merge,
+  type Observable,
+  of,
+  type SchedulerLike,
+  Subject,
+  switchMap,
+  takeWhile,
+  tap,
+  timer,
+} from 'rxjs';
+import type { Recycle } from '../base/contract/pool-options.js';
+import type { MemberState } from '../base/contract/quorum.js';
+import type { WorkerId } from '../base/contract/task.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { Revoked } from '../base/wire/task-claims.js';
+import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/wire/worker-frames.js';
+import type { Slot } from './circuit-breaker.js';
+import type { Link, Loss, OpenLink } from './link/link.js';
+import { DELAYED_MS, exceededMemoryLimit, OVERDUE_MS } from './recycling.js';
+
+/** The failures of a slot are cleared if its worker is idle this long after it became ready. */
+const STABLE_MS = 1_000;
+
+export interface WorkerConfig {
+  readonly open: OpenLink;
+  /** Number of tasks that a worker runs concurrently. */
+  readonly concurrency: number;
+  readonly recycle: Recycle;
+  readonly stopTimeout: number;
+  /** The clock for timers that must not keep the process alive. */
+  readonly backgroundClock: SchedulerLike;
+  /** The clock for `stopTimeout`. */
+  readonly timeoutClock: SchedulerLike;
+  /** Called with every frame from a worker. This happens for each batch, so it is not an Observable. */
+  receive(id: WorkerId, frame: UpFrame): void;
+}
+
+/** Phases only move forward, and any of them may be skipped. A `retiring` worker finishes its tasks, then stops. */
+type WorkerPhase = 'scheduled' | 'starting' | 'ready' | 'retiring' | 'stopping' | 'exited';
+
+export type ReadyFrame = Extract<UpFrame, { type: 'ready' }>;
+
+export interface Exit {
+  readonly type: 'exit';
+  /** Undefined if the worker stopped because it was told to. */
+  readonly loss: Loss | undefined;
+  /** The leases that a lost worker was running, if they are known. */
+  readonly running: readonly RunningLease[] | undefined;
+  /** Whether the worker failed by itself: during startup, or while it was running no task. */
+  readonly isOwnFault: boolean;
+}
+
+export type LifeEvent =
+  | { readonly type: 'started' }
+  | ReadyFrame
+  | { readonly type: 'retiring' }
+  | { readonly type: 'idle-timeout' }
+  /** Running tasks have kept the worker in the phase `retiring` for `DELAYED_MS` or `OVERDUE_MS`. */
+  | { readonly type: 'delayed' | 'overdue' }
+  | Exit;
+
+/** One worker, as seen from the main thread. */
+export class PoolWorker {
+  readonly id: WorkerId;
+  readonly slot: Slot;
+  /** The worker's state in the quorum. The supervisor emits the final one, after it has added the replacement. */
+  readonly state$: BehaviorSubject<MemberState> = new BehaviorSubject<MemberState>('starting');
+  /** Defined from the start of the worker until its exit. */
+  link: Link | undefined;
+  phase: WorkerPhase = 'scheduled';
+  /** Number of tasks that were sent to the worker and neither finished nor revoked. */
+  pending = 0;
+  finished = 0;
+  busyMs = 0;
+  /** Whether the worker has had no task for the idle timeout. */
+  isIdleTooLong = false;
+  /** Whether running tasks have delayed its recycling for `OVERDUE_MS`. */
+  isOverdue = false;
+  /** Whether an error has corrupted the worker, so that its `teardown` is allowed to fail. */
+  private isBroken = false;
+  /** The reason to report if the worker is being terminated because of a task. */
+  private terminationReason: string | undefined;
+  private readonly phase$ = new BehaviorSubject(this.phase);
+  private readonly events$ = new Subject<LifeEvent>();
+  private readonly config: WorkerConfig;
+
+  constructor(id: WorkerId, slot: Slot, config: WorkerConfig) {
+    this.id = id;
+    this.slot = slot;
+    this.config = config;
+  }
+
+  /** Whether the worker has finished `setup` and has not been told to stop. */
+  get isRunning(): boolean {
+    return this.phase === 'ready' || this.phase === 'retiring';
+  }
+
+  /** Whether the worker accepts tasks, or will once it has started. */
+  get isStaying(): boolean {
+    return this.phase === 'ready' || this.isStarting;
+  }
+
+  get isStarting(): boolean {
+    return this.phase === 'scheduled' || this.phase === 'starting';
+  }
+
+  /**
+   * Returns the life of the worker. Subscribing starts it, and the last event is its exit. Each timer belongs to a
+   * phase and is cancelled when that phase ends.
+   */
+  run(idleTimeout$: Observable<number>): Observable<LifeEvent> {
+    const timers$ = this.phase$.pipe(
+      distinctUntilChanged(),
+      switchMap((phase) => {
+        if (phase === 'ready') return merge(this.idleTimeout(idleTimeout$), this.ageLimit(), this.probation());
+        if (phase === 'retiring') return this.recycleTimeout();
+        return phase === 'stopping' ? this.stopTimeout() : EMPTY;
+      }),
+    );
+    return defer(() => {
+      this.enter('starting');
+      this.link = this.config.open(this.id, {
+        frame: (frame) => (frame.type === 'outcomes' ? this.onOutcomes(frame) : this.onFrame(frame)),
+        lost: (loss) => this.onExit(loss),
+        exited: () => this.onExit(undefined),
+      });
+      return merge(this.events$, timers$, of({ type: 'started' } as const));
+    }).pipe(takeWhile(({ type }) => type !== 'exit', true));
+  }
+
+  /** See `Link.send`. */
+  send(frame: DownFrame, transfer?: TransferList): number {
+    if (!this.link) return 0;
+    const bytes = this.link.send(frame, transfer);
+    if (frame.type !== 'tasks') return bytes;
+    this.pending += frame.values.length;
+    this.isIdleTooLong = false;
+    this.updateState();
+    const { afterTasks } = this.config.recycle;
+    if (afterTasks !== undefined && this.finished + this.pending >= afterTasks) this.retire();
+    return bytes;
+  }
+
+  /** See `Link.revokeUnstarted`. */
+  revokeUnstarted(count: number): Revoked | undefined {
+    const leases = this.link ? this.link.revokeUnstarted(count) : [];
+    if (leases) this.onRevoked(leases.length);
+    return leases;
+  }
+
+  /** Stops the worker once it has finished its tasks. It gets no new ones. */
+  retire(): void {
+    if (this.phase !== 'ready') return;
+    this.enter('retiring');
+    this.events$.next({ type: 'retiring' });
+    this.updateState();
+  }
+
+  /** Tells the worker to run `teardown` and exit. With `abort`, its tasks are aborted first. */
+  stop(abort?: EncodedError): void {
+    if (this.phase === 'exited') return;
+    this.enter('stopping');
+    this.state$.next('stopping');
+    this.link?.send({ type: 'stop', abort });
+  }
+
+  /** Ends the worker without `teardown`. With a `reason`, its exit is reported as a forced loss. */
+  terminate(reason?: string): void {
+    if (this.isRunning) this.terminationReason ??= reason;
+    void this.link?.terminate();
+  }
+
+  private idleTimeout(timeout$: Observable<number>): Observable<LifeEvent> {
+    return timeout$.pipe(
+      distinctUntilChanged(),
+      tap(() => (this.isIdleTooLong = false)),
+      // `debounceTime` keeps one timer running, whereas `switchMap` would start a new one after each batch.
+      switchMap((ms) =>
+        Number.isFinite(ms) ? this.state$.pipe(debounceTime(ms, this.config.backgroundClock)) : EMPTY,
+      ),
+      filter(() => this.pending === 0),
+      tap(() => (this.isIdleTooLong = true)),
+      map(() => ({ type: 'idle-timeout' })),
+    );
+  }
+
+  private ageLimit(): Observable<never> {
+    const { recycle, backgroundClock } = this.config;
+    return recycle.afterMs === undefined ? EMPTY : after(recycle.afterMs, backgroundClock, () => this.retire());
+  }
+
+  /** Clears the failures of the slot. A worker that has tasks must finish one instead, as it may never start them. */
+  private probation(): Observable<never> {
+    if (this.slot.failures === 0) return EMPTY;
+    return after(STABLE_MS, this.config.backgroundClock, () => {
+      if (this.pending === 0) this.slot.failures = 0;
+    });
+  }
+
+  /** A retiring worker accepts no tasks, so one long task leaves the rest of its capacity unused. */
+  private recycleTimeout(): Observable<LifeEvent> {
+    const { concurrency, backgroundClock } = this.config;
+    if (concurrency === 1) return EMPTY;
+    return merge(
+      timer(DELAYED_MS, backgroundClock).pipe(map(() => ({ type: 'delayed' }) as const)),
+      timer(OVERDUE_MS, backgroundClock).pipe(
+        tap(() => (this.isOverdue = true)),
+        map(() => ({ type: 'overdue' }) as const),
+      ),
+    );
+  }
+
+  private stopTimeout(): Observable<never> {
+    return after(this.config.stopTimeout, this.config.timeoutClock, () => this.terminate());
+  }
+
+  private enter(phase: WorkerPhase): void {
+    this.phase = phase;
+    this.phase$.next(phase);
+  }
+
+  private updateState(): void {
+    if (!this.isRunning) return;
+    const state = this.pending > 0 ? 'busy' : 'idle';
+    if (state !== this.state$.value) this.state$.next(state);
+    if (this.phase === 'retiring' && this.pending === 0) this.stop();
+  }
+
+  private onOutcomes(frame: OutcomesFrame): void {
+    // Retire first, because the dispatcher responds to outcomes with more tasks.
+    if (frame.memory && exceededMemoryLimit(this.config.recycle, frame.memory)) this.retire();
+    this.pending = Math.max(0, this.pending - frame.values.length);
+    this.finished += frame.values.length;
+    this.busyMs += frame.ranMs;
+    this.slot.failures = 0;
+    this.config.receive(this.id, frame);
+    this.updateState();
+  }
+
+  private onFrame(frame: UpFrame): void {
+    if (frame.type === 'stopped' && this.isBroken) return;
+    if (frame.type === 'returned') this.onRevoked(frame.leases.length);
+    this.config.receive(this.id, frame);
+    if (frame.type === 'ready' && this.phase === 'starting') {
+      this.enter('ready');
+      this.events$.next(frame);
+    } else if (frame.type === 'spoiled') {
+      this.isBroken ||= frame.isBroken;
+      this.retire();
+    } else if (frame.type === 'paused') {
+      // The dispatcher has already revoked the tasks that must back off.
+      this.link?.send({ type: 'resume' });
+    }
+  }
+
+  private onRevoked(count: number): void {
+    this.pending = Math.max(0, this.pending - count);
+    this.updateState();
+  }
+
+  private onExit(reported: Loss | undefined): void {
+    const reason = this.terminationReason;
+    const loss: Loss | undefined =
+      reason === undefined
+        ? reported
+        : { reason, exitCode: reported?.exitCode, cause: reported?.cause, atStart: false, forced: true };
+    // If a message was unreadable, the task that caused it may have finished or never started.
+    const running = loss && !loss.isUnreadable ? this.link?.running() : undefined;
+    const isOwnFault = !!loss && !loss.forced && this.phase !== 'stopping' && (running?.length ?? this.pending) === 0;
+    this.link = undefined;
+    this.enter('exited');
+    this.events$.next({ type: 'exit', loss, running, isOwnFault });
+  }
+}
+
+const after = (ms: number, clock: SchedulerLike, action: () => void): Observable<never> =>
+  timer(ms, clock).pipe(tap(action), ignoreElements());

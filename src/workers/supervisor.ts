@@ -1,0 +1,405 @@
+import {
+  BehaviorSubject,
+  defaultIfEmpty,
+  defer,
+  filter,
+  noop,
+  type Observable,
+  of,
+  Subject,
+  type Subscription,
+  startWith,
+  switchMap,
+  takeUntil,
+  timer,
+} from 'rxjs';
+import type { WorkerStatus } from '../base/contract/pool-status.js';
+import type { WorkerId } from '../base/contract/task.js';
+import type { TransferList } from '../base/contract/transfer-list.js';
+import type { RunningLease } from '../base/wire/shared-lease-state.js';
+import type { Revoked } from '../base/wire/task-claims.js';
+import type { DownFrame, EncodedError } from '../base/wire/worker-frames.js';
+import { type BreakerConfig, CircuitBreaker, jitter, restartDelay, type Slot } from './circuit-breaker.js';
+import type { Link, Loss } from './link/link.js';
+import { type Exit, type LifeEvent, PoolWorker, type ReadyFrame, type WorkerConfig } from './pool-worker.js';
+import { delayWarning, lowLimitWarning, stagger } from './recycling.js';
+
+/** Interval between two polls for outcomes that are stuck in a worker behind a long task. The second poll finds them. */
+const COLLECT_MS = 10;
+/** The idle timeout while there are spare workers, if `idleTimeout` is `Infinity`. */
+const SPARE_IDLE_MS = 10_000;
+
+export interface SupervisorConfig extends Omit<WorkerConfig, 'receive'>, BreakerConfig {
+  readonly size: { readonly min: number; readonly max: number };
+  /** Maximum number of workers beyond `size.max`. */
+  readonly spareWorkers: number;
+  readonly idleTimeout: number;
+}
+
+export type WorkerEvent = { readonly worker: PoolWorker } & (
+  | { readonly type: 'added' }
+  /** The worker accepts tasks. */
+  | ReadyFrame
+  /** The worker must get no new tasks. */
+  | { readonly type: 'retiring' }
+  /** Its thread or process is gone. Its final state follows, and may end the pool. */
+  | Exit
+  /** The last event of every worker, including one whose start was cancelled. */
+  | { readonly type: 'removed' }
+);
+
+/**
+ * Keeps the right number of workers running: starts them, replaces those that are lost or recycled, and stops them.
+ *
+ * Subscribers may call any method synchronously, so conditions are checked again after each emission.
+ */
+export class Supervisor {
+  readonly events$: Subject<WorkerEvent> = new Subject();
+  readonly breaker: CircuitBreaker;
+  lostWorkers = 0;
+  /** Workers that exit after `stop()` stay in this map, for the final status. */
+  private readonly workers = new Map<WorkerId, PoolWorker>();
+  /** No worker is started once the supervisor is `closed`. */
+  private readonly phase$ = new BehaviorSubject<'open' | 'closed' | 'stopping'>('open');
+  private readonly closed$ = this.phase$.pipe(filter((phase) => phase !== 'open'));
+  private readonly idleTimeout$ = new BehaviorSubject(Number.POSITIVE_INFINITY);
+  private readonly keepAlive$ = new Subject<boolean>();
+  private readonly isProbing$ = new Subject<boolean>();
+  private readonly broadcasts: unknown[] = [];
+  private readonly warned = new Set<string>();
+  private readonly config: SupervisorConfig;
+  private limits: SupervisorConfig['size'];
+  private receive: WorkerConfig['receive'] = noop;
+  private wanted = 0;
+  private nextId = 1;
+  private keepsAlive = true;
+  /** The link that keeps the process alive. One is enough, and this is toggled for every call to an idle pool. */
+  private anchor: Link | undefined;
+  private collectTimer: Subscription | undefined;
+
+  constructor(config: SupervisorConfig) {
+    this.config = config;
+    this.limits = config.size;
+    this.breaker = new CircuitBreaker(config);
+  }
+
+  /** Starts `size.min` workers. Subscribe to `events$` first. */
+  start(receive: WorkerConfig['receive'] = noop): void {
+    this.receive = receive;
+    const keepsAlive$ = defer(() => this.keepAlive$.pipe(startWith(this.keepsAlive)));
+    this.breaker
+      .probes(this.isProbing$, keepsAlive$)
+      .pipe(takeUntil(this.closed$))
+      .subscribe(() => this.probe());
+    this.breaker.fatal$.subscribe(() => this.stopReplacing());
+    this.reconcile();
+  }
+
+  /** Number of workers that have not exited. */
+  get size(): number {
+    return this.all.filter(({ phase }) => phase !== 'exited').length;
+  }
+
+  /** Whether `size.min` workers are ready. Slots that are down do not count, unless all are down. */
+  get isReady(): boolean {
+    const { active } = this;
+    const ready = active.filter(({ phase }) => phase === 'ready').length;
+    return !this.isAllDown && ready >= Math.min(this.limits.min, active.length + this.missing);
+  }
+
+  /** Whether a worker other than a probe is starting or about to start. */
+  get isStarting(): boolean {
+    return this.missing > 0 || this.active.some((worker) => worker.isStarting);
+  }
+
+  get isStopping(): boolean {
+    return this.phase$.value === 'stopping';
+  }
+
+  status(): Omit<WorkerStatus, 'busyShare'>[] {
+    return this.all.map(({ id, state$, finished, busyMs }) => ({ id, state: state$.value, tasks: finished, busyMs }));
+  }
+
+  /** See `Link.send`. */
+  send(id: WorkerId, frame: DownFrame, transfer?: TransferList): number {
+    const worker = this.workers.get(id);
+    if (!worker) return 0;
+    if (!this.collectTimer && worker.link?.collect) this.collectLater();
+    return worker.send(frame, transfer);
+  }
+
+  /** See `Link.revokeUnstarted`. */
+  revokeUnstarted(id: WorkerId, count: number): Revoked | undefined {
+    const worker = this.workers.get(id);
+    return worker ? worker.revokeUnstarted(count) : [];
+  }
+
+  /** See `Link.running`. */
+  running(id: WorkerId): readonly RunningLease[] | undefined {
+    return this.workers.get(id)?.link?.running();
+  }
+
+  /** Terminates a worker because of a task that is already settled. It is reported as lost and replaced. */
+  terminateWorker(id: WorkerId, reason: string): void {
+    this.workers.get(id)?.terminate(reason);
+  }
+
+  /** Sets how many workers the current tasks could use. */
+  setWantedWorkers(count: number): void {
+    const before = this.target;
+    this.wanted = count;
+    if (this.target === before) return;
+    // In an elastic pool the target can change with every call, and there is rarely anything to do.
+    let staying = 0;
+    for (const worker of this.workers.values()) {
+      if (worker.isIdleTooLong) return this.reconcile();
+      if (worker.isStaying) staying++;
+    }
+    if (staying < this.target) this.reconcile();
+  }
+
+  /** Starts a worker beyond `size.max`, unless one is starting already. Returns whether a worker is on its way. */
+  addSpare(): boolean {
+    if (!this.isOpen) return false;
+    // A worker that is stopping is about to make room for another.
+    if (this.isStarting || this.active.some(({ phase }) => phase === 'stopping')) return true;
+    if (this.breaker.down.size > 0 || this.size >= this.limits.max + this.config.spareWorkers) return false;
+    this.add({ failures: 0, downSince: 0, isSpare: true });
+    return true;
+  }
+
+  /** Changes the number of workers. Excess workers finish their tasks first. */
+  resize(limits: SupervisorConfig['size']): void {
+    this.limits = limits;
+    for (const { slot } of this.all) slot.isSpare = false;
+    this.dropDownSlots(limits.max);
+    this.reconcile();
+  }
+
+  /** Sends a message to every worker. A worker that starts later gets all messages, in order, before its first task. */
+  broadcast(message: unknown): void {
+    this.broadcasts.push(message);
+    for (const worker of this.all) if (worker.isRunning) worker.send({ type: 'broadcast', message });
+  }
+
+  /** Sets whether the workers, or the wait for the next probe, keep the process alive. */
+  keepProcessAlive(keepsAlive: boolean): void {
+    if (keepsAlive === this.keepsAlive) return;
+    this.keepsAlive = keepsAlive;
+    this.anchor?.keepProcessAlive(keepsAlive);
+    if (this.breaker.down.size > 0) this.keepAlive$.next(keepsAlive);
+  }
+
+  /** Starts no more workers, and cancels the scheduled starts. */
+  stopReplacing(): void {
+    if (this.isOpen) this.close('closed');
+  }
+
+  /** Tells all workers to run `teardown` and exit. Those that take longer than `stopTimeout` are terminated. */
+  stop(abort?: EncodedError): void {
+    this.close('stopping');
+    for (const worker of this.all) worker.stop(abort);
+  }
+
+  /** Terminates all workers immediately. */
+  terminate(): void {
+    this.stop();
+    for (const worker of this.all) worker.terminate();
+  }
+
+  private get isOpen(): boolean {
+    return this.phase$.value === 'open';
+  }
+
+  private get all(): PoolWorker[] {
+    return [...this.workers.values()];
+  }
+
+  /** The workers that have not exited, except for the probe. */
+  private get active(): PoolWorker[] {
+    return this.all.filter(({ phase, slot }) => phase !== 'exited' && !this.breaker.down.has(slot));
+  }
+
+  private get staying(): number {
+    return this.active.filter((worker) => worker.isStaying).length;
+  }
+
+  private get currentProbe(): PoolWorker | undefined {
+    return this.all.find(({ phase, slot }) => phase !== 'exited' && this.breaker.down.has(slot));
+  }
+
+  private get isAllDown(): boolean {
+    return this.breaker.down.size > 0 && this.active.length === 0;
+  }
+
+  private get target(): number {
+    return Math.min(this.limits.max, Math.max(this.limits.min, this.wanted));
+  }
+
+  /** Number of workers to start now. A retiring worker counts against `size.max` until it exits or is overdue. */
+  private get missing(): number {
+    if (!this.isOpen || this.isAllDown) return 0;
+    const { active } = this;
+    const overdue = active.filter((worker) => worker.isOverdue).length;
+    const room = this.limits.max + Math.min(overdue, this.config.spareWorkers) - active.length;
+    return Math.max(0, Math.min(this.target - this.staying, room) - this.breaker.down.size);
+  }
+
+  /** Compares the workers with the target, and corrects the difference. */
+  private reconcile(): void {
+    while (this.missing > 0) this.add({ failures: 0, downSince: 0, isSpare: false });
+    for (let worker = this.findSurplus(); worker; worker = this.findSurplus()) worker.retire();
+    if (!this.isOpen) return;
+    this.idleTimeout$.next(this.currentIdleTimeout());
+    this.isProbing$.next(this.currentProbe !== undefined);
+  }
+
+  /** Returns a worker that should retire, preferring the least busy and then the newest. */
+  private findSurplus(): PoolWorker | undefined {
+    if (!this.isOpen) return undefined;
+    const ready = this.all.filter(({ phase }) => phase === 'ready');
+    ready.sort((a, b) => a.pending - b.pending || b.id - a.id);
+    const regular = ready.filter(({ slot }) => !slot.isSpare);
+    if (regular.length > this.limits.max) return regular[0];
+    return ready.length > this.target ? ready.find((worker) => worker.isIdleTooLong) : undefined;
+  }
+
+  private currentIdleTimeout(): number {
+    const { idleTimeout } = this.config;
+    const { min, max } = this.limits;
+    if (this.staying > max) return Number.isFinite(idleTimeout) ? idleTimeout : SPARE_IDLE_MS;
+    return min < max ? idleTimeout : Number.POSITIVE_INFINITY;
+  }
+
+  /** Adds a worker, and starts it when `due$` emits. It joins the quorum now, so that the pool does not appear stopped. */
+  private add(slot: Slot, due$: Observable<unknown> = of(0)): void {
+    const { config } = this;
+    const id = this.nextId++;
+    const recycle = stagger(config.recycle, this.limits.max > 1 ? jitter(config.seed, id - 1) : 0);
+    const worker = new PoolWorker(id, slot, { ...config, recycle, receive: this.receive });
+    this.workers.set(id, worker);
+    this.events$.next({ type: 'added', worker });
+    due$
+      .pipe(
+        takeUntil(this.closed$),
+        switchMap(() => worker.run(this.idleTimeout$)),
+        defaultIfEmpty(undefined),
+      )
+      .subscribe((event) => (event ? this.onEvent(worker, event) : this.remove(worker)));
+  }
+
+  private onEvent(worker: PoolWorker, event: LifeEvent): void {
+    switch (event.type) {
+      case 'started':
+        return this.chooseAnchor();
+      case 'ready':
+        return this.onReady(worker, event);
+      case 'retiring':
+        return this.events$.next({ ...event, worker });
+      case 'delayed':
+        // A worker that retires because the pool has shrunk is not missed.
+        if (this.staying < this.target) this.warnOnce('delay', delayWarning(worker.id));
+        return;
+      case 'idle-timeout':
+      case 'overdue':
+        return this.reconcile();
+      case 'exit':
+        return this.onExit(worker, event);
+    }
+  }
+
+  private onReady(worker: PoolWorker, frame: ReadyFrame): void {
+    this.warnOnce('memory', frame.memory && lowLimitWarning(this.config.recycle, frame.memory));
+    for (const message of this.broadcasts) worker.send({ type: 'broadcast', message });
+    worker.state$.next('idle');
+    const restored = this.isOpen ? this.breaker.recordReady(worker.slot) : [];
+    for (const slot of restored) if (this.staying < this.target) this.add(slot);
+    this.reconcile();
+    if (worker.phase === 'ready') this.events$.next({ ...frame, worker });
+    if (this.isOpen) this.breaker.report(this.isAllDown);
+  }
+
+  private onExit(worker: PoolWorker, exit: Exit): void {
+    this.chooseAnchor();
+    if (!this.anchor) this.cancelCollect();
+    // Neither a failed probe nor a worker that the pool has terminated is a failure of the shutdown.
+    const isExpected = (!this.isOpen && this.breaker.down.has(worker.slot)) || (this.isStopping && exit.loss?.forced);
+    const loss = isExpected ? undefined : exit.loss;
+    if (loss) this.lostWorkers++;
+    if (loss && this.isOpen) this.restart(worker, loss, exit.isOwnFault);
+    this.events$.next({ ...exit, loss, worker });
+    // The replacement must join before the final state is emitted, or the quorum would report that all have stopped.
+    this.reconcile();
+    worker.state$.next(loss ? 'lost' : 'stopped');
+    this.remove(worker);
+  }
+
+  private remove(worker: PoolWorker): void {
+    if (!this.isStopping || worker.phase !== 'exited') {
+      this.workers.delete(worker.id);
+      worker.state$.complete();
+    }
+    this.events$.next({ type: 'removed', worker });
+    if (this.isOpen) this.breaker.report(this.isAllDown);
+  }
+
+  /** Schedules the replacement of a lost worker, or takes its slot down. */
+  private restart({ slot, pending }: PoolWorker, loss: Loss, isOwnFault: boolean): void {
+    if (isOwnFault) this.breaker.recordFailure(slot, loss, !loss.atStart && pending === 0);
+    else slot.failures = 0;
+    if (this.breaker.down.has(slot)) return;
+    // A failing spare keeps its slot, or `addSpare` would start new ones forever.
+    const isNeeded = () => (slot.isSpare && isOwnFault) || this.staying <= this.target;
+    this.add(slot, timer(restartDelay(slot.failures), this.config.clock).pipe(filter(isNeeded)));
+  }
+
+  private probe(): void {
+    // The last slot stays even if no task needs it, because only a probe can end an outage.
+    this.dropDownSlots(Math.max(1, this.target));
+    const [slot] = this.breaker.down;
+    if (slot) this.add(slot);
+    this.reconcile();
+  }
+
+  /** Removes slots that are down until at most `limit` slots are left. */
+  private dropDownSlots(limit: number): void {
+    for (const slot of [...this.breaker.down].reverse()) {
+      const isInUse = slot.isSpare || slot === this.currentProbe?.slot;
+      if (!isInUse && this.staying + this.breaker.down.size > limit) this.breaker.down.delete(slot);
+    }
+  }
+
+  private close(phase: 'closed' | 'stopping'): void {
+    this.phase$.next(phase);
+    // No task is waiting for the probe, and its setup may hang.
+    this.currentProbe?.terminate();
+  }
+
+  private chooseAnchor(): void {
+    this.anchor = this.all.find(({ link }) => link)?.link;
+    for (const { link } of this.all) link?.keepProcessAlive(this.keepsAlive && link === this.anchor);
+  }
+
+  /** Polls the busy workers, with one timer for all of them, until none is busy. */
+  private collectLater(): void {
+    this.collectTimer ??= this.config.backgroundClock.schedule(() => {
+      this.collectTimer = undefined;
+      for (const { link, pending } of this.workers.values()) {
+        if (!link || pending === 0) continue;
+        this.collectLater();
+        link.collect?.();
+      }
+    }, COLLECT_MS);
+  }
+
+  private cancelCollect(): void {
+    this.collectTimer?.unsubscribe();
+    this.collectTimer = undefined;
+  }
+
+  private warnOnce(topic: 'memory' | 'delay', message: string | undefined): void {
+    if (message === undefined || this.warned.has(topic)) return;
+    this.warned.add(topic);
+    this.config.warn(message);
+  }
+}
