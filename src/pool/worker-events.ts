@@ -33,32 +33,24 @@ export function connectWorkers(pool: PoolParts): void {
 
   workers.events$.subscribe((event) => {
     const { id, state$ } = event.worker;
+    dispatcher.setWorkersStarting(workers.isStarting);
     switch (event.type) {
       case 'added':
-        members.add('worker', id, state$);
-        return dispatcher.setWorkersStarting(workers.isStarting);
+        return members.add('worker', id, state$);
       case 'ready':
         observers.workerReady(id);
-        // One transaction, or a retry that has been waiting for this worker would go to another one.
-        return dispatcher.transaction(() => {
-          dispatcher.addWorker(id, event.ignoresAbort === true);
-          dispatcher.setWorkersStarting(workers.isStarting);
-        });
+        return dispatcher.addWorker(id, event.ignoresAbort === true);
       case 'retiring':
         return dispatcher.retireWorker(id);
       case 'exit':
         if (event.loss) reportLoss(id, event.loss);
         else observers.workerStopped(id);
-        return dispatcher.transaction(() => {
-          dispatcher.removeWorker(id, event.loss, event.running);
-          dispatcher.setWorkersStarting(workers.isStarting);
-        });
+        return dispatcher.removeWorker(id, event.loss, event.running);
       case 'removed':
-        dispatcher.setWorkersStarting(workers.isStarting);
         return pool.changed();
     }
   });
-  workers.fatal$.subscribe((loss) => pool.fail(noWorkersError(loss)));
+  workers.breaker.fatal$.subscribe((loss) => pool.fail(noWorkersError(loss)));
 
   workers.start((id, frame) => {
     if (frame.type === 'ready') pool.offered(frame.offer, frame);

@@ -26,9 +26,8 @@ import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
 import { MicrotaskGate } from '../../../worker/microtask-gate.js';
 import { SolverRuntime } from '../../../worker/solver-runtime.js';
 import type { Link, LinkEvents, Loss, OpenLink } from '../link.js';
-import { REFUSED, refuseWorkers } from './refuse-worker-results.js';
+import { guardModule } from './guard-module.js';
 import { SimulatedChannel, soon } from './simulated-channel.js';
-import { stopAfterCrash } from './stop-after-crash.js';
 
 export interface InlineLinkConfig {
   readonly module: SolverModule<unknown, unknown>;
@@ -62,13 +61,15 @@ function afterMicrotasks(work: () => void, left = 32): void {
 /** Creates the links of an inline worker. */
 export type InlineLinks = typeof inlineLinks;
 
+type Failure = Pick<Loss, 'reason' | 'cause' | 'isPermanent'>;
+
 class InlineLink implements Link {
   readonly id: number;
   private phase: 'starting' | 'ready' | 'stopped' | 'gone' = 'starting';
   /** The worker has ended and runs nothing more. The link reports this after the frames that the worker sent before. */
   private dead = false;
   private exitRequested = false;
-  private failure: Pick<Loss, 'reason' | 'cause' | 'isPermanent'> | undefined;
+  private failure: Failure | undefined;
   private runningAtEnd: RunningLease[] | undefined;
   private resolveGone: () => void = () => undefined;
   private readonly whenGone: Promise<void>;
@@ -98,19 +99,15 @@ class InlineLink implements Link {
     this.whenGone = new Promise((resolve) => {
       this.resolveGone = resolve;
     });
-    const workerFaults = faults.filter(({ worker = id }) => worker === id);
-    this.down = new SimulatedChannel(
-      clock,
-      workerFaults.filter(({ direction }) => direction === 'to-worker'),
-    );
-    this.up = new SimulatedChannel(
-      clock,
-      workerFaults.filter(({ direction }) => direction === 'from-worker'),
-    );
+    const faultsOf = (direction: LinkFault['direction']): LinkFault[] =>
+      faults.filter((fault) => (fault.worker ?? id) === id && fault.direction === direction);
+    this.down = new SimulatedChannel(clock, faultsOf('to-worker'));
+    this.up = new SimulatedChannel(clock, faultsOf('from-worker'));
     this.runtime = new SolverRuntime(
-      stopAfterCrash(
-        refuseWorkers(module, () => this.refuse()),
+      guardModule(
+        module,
         () => this.dead,
+        (reason) => this.die({ reason, cause: undefined, isPermanent: true }),
       ),
       {
         workerId: id,
@@ -206,21 +203,15 @@ class InlineLink implements Link {
 
   private crash(lost?: UpFrame): void {
     if (this.dead) return;
-    this.failure ??= { reason: 'crashed (injected fault)', cause: undefined };
-    this.die();
+    this.die({ reason: 'crashed (injected fault)', cause: undefined });
     // A task whose answer goes down alone has lost an attempt, although it has left the lease block.
     if (lost?.type === 'outcomes' && lost.values.length === 1)
       this.runningAtEnd = this.runningAtEnd?.concat({ tag: tagOf(lost.leases as LeaseId), since: 0 });
   }
 
-  private refuse(): void {
-    if (this.dead) return;
-    this.failure ??= { reason: REFUSED, cause: undefined, isPermanent: true };
-    this.die();
-  }
-
   /** Ends the worker. Frames that it sent before are delivered first. */
-  private die(): void {
+  private die(failure?: Failure): void {
+    if (!this.dead) this.failure ??= failure;
     this.end();
     this.up.deliverLater(() => this.gone());
   }
