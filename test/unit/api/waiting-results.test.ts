@@ -143,9 +143,9 @@ describe('a task that waits for its consumer', () => {
     const { pool, download } = rowsPool();
     const downloads = [await download(), await download()];
     expect(pool.size).toBe(2);
-    const answer = pool.run(21);
+    const answer = pool.run(21).then((value) => [value, pool.size]);
     await settle();
-    expect([await answer, pool.size]).toEqual([42, 3]);
+    expect(await answer).toEqual([42, 3]);
     for (const each of downloads) await settle(each.return?.());
     expect(pool.size).toBe(2);
     await settle(pool.close());
