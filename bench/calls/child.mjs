@@ -1,5 +1,6 @@
 // Runs one load with one pool and prints the measurements: `child.mjs <load> <pool> <scale>`.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { NEVER } from 'rxjs';
 import { report, startClocks } from '../support/measurement.mjs';
 import { LOADS } from './loads.mjs';
 
@@ -8,12 +9,14 @@ const SIZE = 2;
 const SETTLE_MS = 200;
 
 const [loadName, poolName, scale] = process.argv.slice(2);
-const { callers, callsPerCaller, pauseMs } = LOADS.find(({ name }) => name === loadName);
+const { callers, callsPerCaller, pauseMs, contestants } = LOADS.find(({ name }) => name === loadName);
+const { idleStreams = 0 } = contestants.find(({ pool }) => pool === poolName);
 
 async function startPool() {
-  if (poolName === 'rearguard') {
+  if (poolName === 'rearguard' || idleStreams > 0) {
     const { openPool } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
     const pool = openPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
+    for (let i = 0; i < idleStreams; i++) pool.solve(NEVER).subscribe();
     await pool.ready;
     return pool;
   }

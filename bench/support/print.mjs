@@ -1,5 +1,5 @@
 import Table from 'cli-table3';
-import { has, summary, versusBestPeer } from './statistics.mjs';
+import { has, summary, timesAsGood, versusBestPeer } from './statistics.mjs';
 
 const COLUMNS = {
   ms: 'time, ms',
@@ -36,6 +36,9 @@ export function printLoad({ name, title, rows }) {
   const comparisons = metrics.map((metric) => versusBestPeer(rows, ours, metric));
   if (comparisons.some(Boolean))
     table.push(['rearguard / best peer', ...comparisons.map((each) => (each ? formatRatio(each.ratio) : '')), '']);
+  const idle = rows.find((row) => row.name === 'idle-streams');
+  if (has(idle, 'ms') && has(ours, 'ms'))
+    table.push(['with / without', ...metrics.map((metric) => formatRatio(timesAsGood(idle, ours, metric, true))), '']);
 
   console.log(`${name}: ${title}\n${table}`);
   for (const { label, error } of rows) if (error) console.log(`${label} failed: ${error}`);
