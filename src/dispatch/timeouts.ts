@@ -89,7 +89,7 @@ export class Watchdog {
       const isStarved = running.length === 0 && this.hasElapsed(limit, Math.max(task.leasedAt, worker.lastFrameAt));
       return isStarved && !this.isDebugging() ? `it did not begin a task within ${limit} ms` : undefined;
     }
-    const ranMs = this.runTime(task, started);
+    const ranMs = this.runTime(task.leasedAt, started);
     // The clock of a task stops while it waits for credit.
     if (started?.waitsAfterMs !== undefined && ranMs < timeout)
       state.checkTimeoutsBy(state.now + Math.max(10, timeout / 8));
@@ -104,7 +104,7 @@ export class Watchdog {
   private checkAbandoned(
     worker: WorkerLeases,
     lease: LeaseId,
-    { task, at, cause }: AbandonedLease,
+    { task, leasedAt, at, cause }: AbandonedLease,
     running: Running,
   ): string | undefined {
     const { state, graceMs, cancelGraceMs } = this;
@@ -117,7 +117,7 @@ export class Watchdog {
     if (isQueued) return undefined;
 
     // Without shared memory, it has started at the latest when the task before it ended.
-    const ranMs = !running && state.concurrency === 1 ? state.now - worker.activeAt : this.runTime(task, started);
+    const ranMs = !running && state.concurrency === 1 ? state.now - worker.activeAt : this.runTime(leasedAt, started);
     const isRunning = started !== undefined || !running;
     const since = Math.max(at, isRunning ? state.now - ranMs : worker.lastFrameAt);
     const overdue = (ms: number): string => `it did not give up a task within ${ms} ms`;
@@ -162,9 +162,9 @@ export class Watchdog {
   }
 
   /** Without shared memory, a task counts as started when it was sent. */
-  private runTime(task: Task, started: RunningLease | undefined): number {
+  private runTime(leasedAt: number, started: RunningLease | undefined): number {
     const { now } = this.state;
-    return started ? (started.waitsAfterMs ?? elapsedMs(started, now)) : now - task.leasedAt;
+    return started ? (started.waitsAfterMs ?? elapsedMs(started, now)) : now - leasedAt;
   }
 
   /**

@@ -4,6 +4,8 @@ import { NO_KEY } from '../base/task-marks.js';
 /** An attempt that was cancelled or has timed out. It occupies its worker until the answer, which is ignored. */
 export interface AbandonedLease {
   readonly task: Task;
+  /** When this attempt was sent. A retry overwrites the task's own field. */
+  readonly leasedAt: number;
   readonly at: number;
   readonly cause: 'cancel' | 'timeout';
 }
@@ -111,7 +113,7 @@ export class WorkerLeases {
 
   abandon(task: Task, cause: AbandonedLease['cause'], at: number): void {
     this.tasks.splice(this.indexOf(task.lease), 1);
-    this.abandoned.set(task.lease, { task, at, cause });
+    this.abandoned.set(task.lease, { task, leasedAt: task.leasedAt, at, cause });
   }
 
   private indexOf(lease: LeaseId): number {
