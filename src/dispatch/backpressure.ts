@@ -20,9 +20,17 @@ export function maxUnsettled({ slots, queueCapacity }: DispatchState, { config }
 export function demand(state: DispatchState, stream: TaskStream): number {
   const { queue, requested } = stream;
   const byCount = maxUnsettled(state, stream) - stream.unsettled - stream.pendingOutcomes;
-  const count = Math.min(byCount, demandByBytes(state, stream), demandByPace(state, stream)) - requested;
+  const byCapacity = Math.min(byCount, demandByBytes(state, stream));
+  const byPace = demandByPace(state, stream);
+  const count = Math.min(byCapacity, byPace) - requested;
+  if (!stream.handlers.source.isPaged) return count;
+  if (byPace < Infinity && requested > 0) {
+    // A paced stream waits for one page at a time, or its small window would break up into a query per task. A short
+    // page leaves demand unanswered forever, so its tasks are replaced once they are done.
+    return stream.inFlight + queue.ready > 0 ? 0 : Math.min(stream.received, byPace, byCapacity - requested);
+  }
   // Each request to a paged source costs a query, so it is asked only when half of its tasks are gone.
-  const isAboveLowWaterMark = stream.handlers.source.isPaged && queue.ready > 0 && count < queue.ready + requested;
+  const isAboveLowWaterMark = queue.ready > 0 && count < queue.ready + requested;
   return isAboveLowWaterMark ? Math.min(0, count) : count;
 }
 
@@ -57,7 +65,7 @@ function demandByPace({ slots, options, now }: DispatchState, stream: TaskStream
   const { ackConcurrency } = config;
   if (ackConcurrency === undefined || options.queueCapacity !== undefined || stream.handlers.source.isPushed)
     return Infinity;
-  const limit = Math.max(slots, Math.ceil(stream.recentCompletions(now) - 0.1));
+  const limit = Math.max(slots, Math.round(stream.recentCompletions(now)));
   const behindHead = Math.min(order?.blocked ?? 0, stream.unreleased);
   const unacknowledged = stream.unreleased - behindHead + stream.pendingOutcomes;
   // Tasks that wait for another task have an allowance of their own, so that they do not leave workers idle.

@@ -123,7 +123,7 @@ export class Dispatcher {
     // This cannot wait for the round, because a synchronous source would go on meanwhile.
     if (demand(this.state, stream) < 0) stream.requested -= handlers.source.revokeCredits?.() ?? 0;
     this.update(id, () => {
-      stream.requested = Math.max(0, stream.requested - values.length);
+      stream.receive(values.length, this.state.now);
       if (stream.acceptsTasks) enqueue(this.state, stream, values, marks);
     });
   }
@@ -408,6 +408,7 @@ export class Dispatcher {
     const count = stream.phase === 'open' && stream.config.kind === 'stream' ? demand(state, stream) : 0;
     if (count <= 0) return;
     stream.requested += count;
+    stream.received = 0;
     state.effects.push(() => stream.handlers.source.request(count));
   }
 

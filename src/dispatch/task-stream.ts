@@ -42,6 +42,8 @@ export class TaskStream {
 
   /** Number of tasks that were requested from the source and have not arrived. */
   requested = 0;
+  /** Number of tasks that have arrived since the last request. */
+  received = 0;
   readonly queue: TaskQueue;
   lastQueuedAt = 0;
   readonly parked: Map<Task, { readonly reason: ParkReason; readonly timer: Timer | undefined }> = new Map();
@@ -145,6 +147,14 @@ export class TaskStream {
     return before === undefined;
   }
 
+  /** Counts tasks that the source has delivered. */
+  receive(count: number, now: number): void {
+    this.requested = Math.max(0, this.requested - count);
+    this.received += count;
+    // Time spent waiting for the source must not lower the completion rate, or a slow source would be asked for less.
+    if (this.unsettled + this.unreleased + this.pendingOutcomes === 0) this.completedAt = now;
+  }
+
   /** Gives tasks their final outcome, and releases those that waited for their keys or their turn. */
   settle(tasks: readonly Task[], outcome: 'done' | 'failed' | 'cancelled'): void {
     const { lockedKeys, cancellable, order } = this;
@@ -168,9 +178,10 @@ export class TaskStream {
     this.order?.buffer(tasks, count / tasks.length);
   }
 
-  /** Counts results that leave the result buffer. */
+  /** Counts results that leave the result buffer. A negative count adds failed or cancelled outcomes. */
   consume(count: number, now: number): void {
     this.unconsumed -= count;
+    if (count < 0) this.unreleased -= count;
     if (this.streaming && count > 0) this.streaming.activeAt = now;
     const released = this.unreleased - Math.max(0, this.unconsumed);
     if (released <= 0) return;

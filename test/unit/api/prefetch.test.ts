@@ -1,6 +1,6 @@
 import { fromDemand, type OpenPoolOptions, openPool, type SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { concatAll, concatMap, take } from 'rxjs';
+import { concatAll, concatMap, take, takeWhile } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { all } from '../../support/mission.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
@@ -82,3 +82,24 @@ test.each([20, 200])('pages grow until short tasks do not wait for a fetch of %i
   const { totalMs } = await consume('fromDemand', { count: 1_000, taskMs: 10, fetchMs });
   expect(totalMs).toBeLessThanOrEqual(5_000 + 20 * fetchMs);
 });
+
+test.each([
+  [157, Number.POSITIVE_INFINITY],
+  [203, Number.POSITIVE_INFINITY],
+  [203, 10],
+])('a source of %i rows is asked again after a short page (at most %d rows per page)', (count, maxPage) =>
+  inVirtualTime(async () => {
+    const table = Array<number>(count).fill(10);
+    const rows = fromDemand((demand$) =>
+      demand$.pipe(
+        concatMap((limit) => wait(20).then(() => table.splice(0, Math.min(limit, maxPage)))),
+        takeWhile((page) => page.length > 0),
+        concatAll(),
+      ),
+    );
+    const pool = openPool(inlineWorker(wait), { size: 2 });
+    expect(await all(pool.solve(rows, { onOutcome: () => undefined }))).toHaveLength(count);
+    expect(Date.now()).toBeLessThan(2_000);
+    await pool.close();
+  }),
+);
