@@ -53,6 +53,8 @@ export class Outbox {
   private memoryReadAt = Number.NEGATIVE_INFINITY;
   /** A getter of the value that is being written may call back. */
   isWriting = false;
+  /** Printed output is on its way. The next entry must follow it in a message, because shared memory would be faster. */
+  followsOutput = false;
   private readonly writer: ValueWriter;
   private readonly shared: SharedMemory | undefined;
   private readonly progressSlot: ProgressSlotWriter | undefined;
@@ -174,6 +176,7 @@ export class Outbox {
       this.nextLease = -1;
       env.post(writer.take(), moved);
       this.published = 0;
+      this.followsOutput = false;
       this.shared?.store(OUTBOX_STATE, outboxState(++this.messages, 0));
     }
     this.init.leaseFile?.save();
@@ -224,7 +227,7 @@ export class Outbox {
 
   /** Natives are not copied yet, and the link sees neither them nor what has outgrown the shared memory. */
   private flushIfDue(moved: TransferList | undefined): number | undefined {
-    const isDue = moved !== undefined || this.writer.hasNatives || !this.writer.isAtHome;
+    const isDue = moved !== undefined || this.followsOutput || this.writer.hasNatives || !this.writer.isAtHome;
     return isDue ? this.flush(moved) : undefined;
   }
 }

@@ -30,13 +30,12 @@ export class SolverRuntime {
   private held: Ordered[] = [];
   private readonly runner: TaskRunner;
   /** It cannot read the values of the pool, which ends when it hears that. */
-  private readonly hasWrongSerializer: boolean;
+  private hasWrongSerializer = false;
   private readonly module: SolverModule<unknown, unknown>;
   private readonly init: WorkerInit;
   private readonly env: ThreadEnv;
 
   constructor(module: SolverModule<unknown, unknown>, init: WorkerInit, env: ThreadEnv) {
-    this.hasWrongSerializer = !!init.sample && !canRead(serializerOf(module.hooks), init.sample, 'pool');
     this.module = module;
     this.init = init;
     this.env = env;
@@ -48,14 +47,16 @@ export class SolverRuntime {
 
   /** Runs `setup`, then reports `ready` or `failed`. */
   start(): void {
-    const { spread, setupData, sample: isEncoded } = this.init;
+    if (this.isOver) return;
+    const { spread, setupData, sample: poolSample } = this.init;
     const serializer = serializerOf(this.module.hooks);
+    this.hasWrongSerializer = !!poolSample && !canRead(serializer, poolSample, 'pool');
     let sample: Sample | null;
     callMaybeAsync(
       () => {
         sample = serializer && (this.hasWrongSerializer ? null : sampleOf(serializer, 'worker'));
         if (this.hasWrongSerializer) return;
-        const data = isEncoded ? decodeWith(serializer, setupData) : setupData;
+        const data = poolSample ? decodeWith(serializer, setupData) : setupData;
         return callHook(this.module.hooks, 'setup', ...(spread && Array.isArray(data) ? data : [data]));
       },
       () => {
@@ -98,6 +99,7 @@ export class SolverRuntime {
     switch (frame.type) {
       case 'tasks':
       case 'broadcast':
+        if (frame.type === 'tasks' && !this.hookPending && this.held.length === 0) return this.runner.accept(frame);
         this.held.push(frame);
         return this.handleHeld();
       case 'abort':
@@ -115,6 +117,11 @@ export class SolverRuntime {
       case 'exit':
         return this.end(() => this.env.exit());
     }
+  }
+
+  /** Called after printed output was posted. No later result may reach the pool before it. */
+  outputSent(): void {
+    this.runner.outbox.followsOutput = true;
   }
 
   private get isOver(): boolean {

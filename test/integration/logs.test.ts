@@ -151,3 +151,12 @@ it('logs$ of a mission goes on from run to run', async () => {
   expect(subscription.closed).toBe(false);
   subscription.unsubscribe();
 });
+
+describe.each(['thread', 'process'])('the inherited output of a %s', (isolation) => {
+  const file = fileURLToPath(new URL('../fixtures/output-order.mjs', import.meta.url));
+
+  it.each(['result', 'error', 'partial'])('is written before the %s is delivered', async (ending) => {
+    const printed = await promisify(execFile)('node', [file, isolation, ending], { maxBuffer: 2 ** 22 });
+    for (const text of [printed.stdout, printed.stderr]) expect(text.split('\n').indexOf('delivered')).toBe(3000);
+  });
+});

@@ -288,7 +288,8 @@ export interface PoolOptions {
   readonly cwd?: string | undefined;
   /**
    * What happens to the text that workers print, with `console` or to `process.stdout` and `process.stderr`:
-   * - `inherit`: it appears where the process prints.
+   * - `inherit`: it appears where the process prints. What a task has printed is written before its result or error is
+   *   delivered. A worker that prints faster than the output is read is blocked until there is room.
    * - `capture`: it does not. `logs$` emits it line by line, with the task that printed it, and the last 20 lines of each
    *   failed attempt are in `DeadLetter.history`, even if the attempt has killed its worker.
    * - `ignore`: it is dropped.

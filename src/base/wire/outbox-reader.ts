@@ -55,8 +55,8 @@ export class AnswerReader {
   }
 
   /**
-   * Returns what waits in the outbox. Unless the worker `isGone`, only what was there at an earlier call, so what its
-   * tasks have printed has arrived. A worker that still adds answers gets one call more, because it is about to send them.
+   * Returns what waits in the outbox. Unless the worker `isGone`, only what was there at an earlier call.
+   * A worker that still adds answers gets one call more, because it is about to send them.
    */
   collect(shared: SharedMemory, isGone: boolean): UpFrame[] {
     return [...this.collectOutbox(shared, isGone), ...this.progressSlot.poll(shared, this.messages)];

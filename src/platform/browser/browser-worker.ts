@@ -147,3 +147,6 @@ export const now = (): number => performance.now();
 
 /** A page generates no code: its Content-Security-Policy may forbid that, and report the attempt. */
 export const compileRecord = undefined;
+
+/** Calls back at once: a Web Worker writes to the console directly. */
+export const afterInitialOutput = (then: () => void): void => then();

@@ -172,6 +172,7 @@ function throwUnreadable(cause: unknown): never {
 }
 
 export { captureOutput } from './logs/capture-output.js';
+export { afterInitialOutput } from './logs/inherited-output.js';
 
 /** Time between two looks at what keeps a thread alive, in ms. */
 const LOOK_MS = 20;

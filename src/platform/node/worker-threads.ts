@@ -14,6 +14,7 @@ import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
 import { isOwnFile, loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
 import { FILE } from './loader/loader-mark.js';
+import { writeOutput } from './logs/inherited-output.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
 import { refuseEndlessNesting } from './start/endless-nesting.js';
@@ -84,7 +85,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
       clearTimeout(stuck);
     },
     keepProcessAlive: (keeps) => (keeps ? worker.ref() : worker.unref()),
-    hear,
+    hear: hear ?? ((message) => writeOutput(worker, message)),
   };
 }
 

@@ -1,4 +1,5 @@
 import {
+  afterInitialOutput,
   afterMicrotasks,
   captureOutput,
   clockOrigin,
@@ -72,7 +73,10 @@ function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: W
   wire.listen((message) => runtime.receive(unpackDown(message, cache)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
   if (sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
-  const captured = captureOutput?.(module, welcome.logs, wire.post);
+  const captured = captureOutput?.(module, welcome.logs, (output) => {
+    wire.post(output);
+    runtime.outputSent();
+  });
   const runtime = new SolverRuntime({ ...module, ...captured?.module }, welcome, {
     inTask: captured?.inTask,
     post: wire.post,
@@ -85,6 +89,6 @@ function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: W
     exit: wire.exit,
   });
   wire.beforeClose?.(() => runtime.close());
-  runtime.start();
+  afterInitialOutput(() => runtime.start());
   return sent.reportsHeapLimit ? heapLimitMb() : undefined;
 }

@@ -6,7 +6,8 @@ import { StringDecoder } from 'node:string_decoder';
 import { isMainThread } from 'node:worker_threads';
 import type { PoolOptions } from '../../../base/contract/pool-options.js';
 import type { SolverHooks, SolverModule, TaskContext } from '../../../base/contract/solver.js';
-import type { PrintedMessage, PrintedText } from './printed-text.js';
+import { forwardOutput } from './inherited-output.js';
+import type { PrintedText } from './printed-text.js';
 
 /** A solver whose output is captured. */
 export interface CapturedSolver {
@@ -22,9 +23,11 @@ export interface CapturedSolver {
 export function captureOutput(
   { solve, hooks }: SolverModule<unknown, unknown>,
   logs: PoolOptions['logs'],
-  post: (message: PrintedMessage) => void,
+  post: (message: object) => void,
 ): CapturedSolver | undefined {
   if (logs === 'ignore') redirectOutput(() => undefined);
+  // Processes, and the threads of Bun and Deno, write to the file descriptors directly.
+  if (logs === 'inherit' && !isMainThread && !process.versions.bun && !process.versions.deno) forwardOutput(post);
   if (logs !== 'capture') return undefined;
   const current = new AsyncLocalStorage<TaskContext | undefined>();
   redirectOutput((stream, text) => {

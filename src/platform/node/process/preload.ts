@@ -64,6 +64,17 @@ if (isMainThread) {
   // Other processes that are started from here do not need it.
   const at = process.execArgv.findIndex((flag) => flag.startsWith('data:text/javascript,') && flag.includes('${AT_LOAD}'));
   if (at > 0) process.execArgv.splice(at - 1, 2);
+  // Node queues output while a pipe is full, and a result would overtake it. The streams are created on first use.
+  for (const name of process.versions.bun || process.versions.deno ? [] : ['stdout', 'stderr']) {
+    const { get } = Object.getOwnPropertyDescriptor(process, name);
+    if (get) Object.defineProperty(process, name, {
+      get() {
+        Object.defineProperty(process, name, { get });
+        process[name]._handle?.setBlocking?.(true);
+        return process[name];
+      },
+    });
+  }
   // A service manager may signal all processes of a service. It is the pool that ends its workers.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
   process.once('uncaughtExceptionMonitor', ${AT_LOAD});

@@ -1,0 +1,70 @@
+import { setTimeout } from '../../../base/interop/real-timers.js';
+// Node sends a thread's output over a separate port, one write per round trip, so a result would overtake it. With
+// `logs: 'inherit'`, the output travels with the results instead, and the main thread writes it.
+
+import { Buffer } from 'node:buffer';
+import type { Writable } from 'node:stream';
+import { isMainThread, type Worker } from 'node:worker_threads';
+import type { LogLine } from '../../../base/contract/log-line.js';
+
+/** A thread waits for the main thread each time it has written this much, so a slow reader cannot fill the memory. */
+const WINDOW_BYTES = 2 ** 20;
+
+interface Output {
+  readonly stream: LogLine['stream'];
+  readonly chunk: string | Uint8Array;
+  /** Present if the thread is blocked until this cell is set. */
+  readonly resume: Int32Array | undefined;
+}
+
+/** In a worker thread: posts everything that is written to `process.stdout` and `process.stderr`. */
+export function forwardOutput(post: (message: { readonly output: Output }) => void): void {
+  for (const stream of ['stdout', 'stderr'] as const) {
+    let bytes = 0;
+    const write: Writable['_write'] = (data, encoding, written) => {
+      // A clone of a small Buffer would include the whole pool that it was allocated from.
+      const chunk =
+        typeof data === 'string' && encoding === 'utf8' ? data : new Uint8Array(Buffer.from(data, encoding));
+      bytes += chunk.length;
+      const resume = bytes >= WINDOW_BYTES ? new Int32Array(new SharedArrayBuffer(4)) : undefined;
+      post({ output: { stream, chunk, resume } });
+      if (resume) {
+        bytes = 0;
+        Atomics.wait(resume, 0, 0);
+      }
+      written();
+    };
+    Object.assign(process[stream], { _write: write, _writev: undefined });
+  }
+}
+
+/**
+ * Calls back once Node has sent what the worker file printed while it loaded. Until then, Node buffers further writes.
+ * The wait is bounded, because a factory's `stdout: true` stream may never be read.
+ */
+export function afterInitialOutput(then: () => void, msLeft = 250): void {
+  if (isMainThread || msLeft === 0 || !(process.stdout.writableLength || process.stderr.writableLength)) then();
+  else setTimeout(afterInitialOutput, 1, then, msLeft - 1);
+}
+
+/** In the main thread: writes the output in a worker's message. Returns false for any other message. */
+export function writeOutput(worker: Worker, message: unknown): boolean {
+  const output = (message as { output?: Output } | undefined)?.output;
+  if (!output) return false;
+  const { stream, chunk, resume } = output;
+  const target = process[stream];
+  // Node pipes the worker's stream to the target, unless a factory has set `stdout: true`. `push` may buffer, so it is
+  // used only where the application reads the stream itself.
+  const state = Reflect.get(worker[stream], '_readableState') as { pipes: Writable[]; ended: boolean };
+  if (state.pipes.includes(target)) worker[stream].emit('data', Buffer.from(chunk));
+  else if (!state.ended) worker[stream].push(chunk);
+  if (!resume) return true;
+  const resumeWorker = (): void => {
+    Atomics.store(resume, 0, 1);
+    Atomics.notify(resume, 0);
+  };
+  // Unlike a listener for `drain`, the callback of a write is also called if the stream fails.
+  if (target.writableNeedDrain) target.write('', resumeWorker);
+  else resumeWorker();
+  return true;
+}
