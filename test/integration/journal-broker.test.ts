@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { type Outcome, openPool, type SolveOptions } from 'rearguard';
+import { type OpenPoolOptions, type Outcome, openPool, type SolveOptions } from 'rearguard';
 import { type FileJournalOptions, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { lastValueFrom, Subject, toArray } from 'rxjs';
+import { from, lastValueFrom, Subject, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { journalOn } from '../../src/addons/journal/file-journal.js';
 import { DISK, type Disk } from '../../src/addons/journal/journal-file.js';
@@ -25,7 +25,7 @@ const messageOf = (n: number) => {
 type Message = ReturnType<typeof messageOf>;
 type Options = SolveOptions<Message, string, string, number>;
 
-function consumer(given: Options = {}) {
+function consumer(given: Options = {}, poolOptions: OpenPoolOptions = {}) {
   const path = join(folder(), 'job.journal');
   const [solved, saved, letters] = [[], [], []] as [number[], number[], number[]];
   const solve = (n: number) => {
@@ -33,7 +33,7 @@ function consumer(given: Options = {}) {
     if (n === BAD) throw new Error('bad');
     return `${n}!`;
   };
-  const pool = openPool(inlineWorker(solve), { size: 1 });
+  const pool = openPool(inlineWorker(solve), { size: 1, ...poolOptions });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions, disk = DISK): Options => ({
@@ -117,6 +117,16 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     await pool.close();
     expect(messages.length).toBeLessThanOrEqual(1_025);
     expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
+  });
+
+  it('does not wait for stopTimeout if a close cancels tasks that have redeliveries', async () => {
+    const { pool, options } = consumer({ ordered, onInterrupted() {} }, { queueCapacity: 4, stopTimeout: 3_600_000 });
+    const messages = upTo(100).map((n) => messageOf(n >> 1));
+    pool.pause();
+    const run = collect(pool.solve(from(messages), options()));
+    await waitUntil(() => pool.queued > 0);
+    await pool.close({ waiting: 'cancel' });
+    expect([run.ending, answersOf(messages)]).toEqual(['complete', messages.map(() => 'cancelled')]);
   });
 
   it.each([1_000, 'always'] as const)('gives back what a failing disk has not stored (syncMs: %s)', async (syncMs) => {

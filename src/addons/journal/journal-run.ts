@@ -146,6 +146,10 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
     if (this.acknowledges) this.pool?.dispatcher.transaction(() => this.source?.stored(tasks));
   }
 
+  cancelled(tasks: readonly Task[]): void {
+    this.source?.cancelled(tasks);
+  }
+
   problem(message: string, cause?: unknown): JournalError {
     const options = cause === undefined ? undefined : { cause };
     return new JournalError(this.settings.path, `${message} (journal ${this.settings.path})`, options);

@@ -25,6 +25,7 @@ export interface SinkRun {
   append(text: string | Uint8Array, stored: () => void): void;
   /** Called when the outcomes of these tasks have been stored and passed on. */
   stored(tasks: readonly Task[]): void;
+  cancelled(tasks: readonly Task[]): void;
   /** Closes the journal. */
   close(done: () => void): void;
 }
@@ -207,6 +208,7 @@ export class JournalSink implements ResultSink {
       this.partsOf.delete(task.id);
     }
     this.inner.cancel(tasks, reason);
+    this.run.cancelled(tasks);
   }
 
   drop(values: readonly unknown[], reason: unknown): void {

@@ -142,8 +142,7 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
     if (this.isClosed) return;
     clearTimeout(this.silence);
     this.giveUp?.();
-    const held = this.redeliveries.takeAll();
-    if (held.length > 0) this.stage?.drop?.(held);
+    this.dropRedeliveries();
     super.close();
   }
 
@@ -155,6 +154,18 @@ export class JournalSource extends SeekableSource implements SourceSink<unknown>
   /** Answers the redelivered messages that waited for the outcomes of these tasks. */
   stored(tasks: readonly Task[]): void {
     if (this.redeliveries.settle(tasks) && !this.isClosed) this.accept(this.redeliveries.takeAll());
+  }
+
+  /** Cancelled tasks get no stored outcome, so messages that wait for one would hold their credits forever. */
+  cancelled(tasks: readonly Task[]): void {
+    if (!this.redeliveries.settle(tasks)) return;
+    this.dropRedeliveries();
+    this.pump();
+  }
+
+  private dropRedeliveries(): void {
+    const held = this.redeliveries.takeAll();
+    if (held.length > 0) this.stage?.drop?.(held);
   }
 
   private accept(tasks: unknown[]): void {

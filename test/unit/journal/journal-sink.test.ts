@@ -23,6 +23,7 @@ it('results wait for the disk in their order, and do not count as taken until th
     keepsFailures: false,
     acknowledges: false,
     stored: () => undefined,
+    cancelled: () => undefined,
     append: (_text, done) => stored.push(done),
     close: (done) => done(),
   };

@@ -34,7 +34,7 @@ export class Redeliveries {
     return true;
   }
 
-  /** Forgets tasks whose outcomes are stored. Returns whether a message was waiting for one of them. */
+  /** Forgets tasks that were stored or cancelled. Returns whether a message was waiting for one of them. */
   settle(tasks: readonly Task[]): boolean {
     let wasAwaited = false;
     for (const { index } of tasks) {
