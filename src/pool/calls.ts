@@ -3,7 +3,6 @@
 import { type Observable, type SchedulerLike, startWith, takeWhile, tap } from 'rxjs';
 import { captureContext } from '#platform';
 import type { FailedAttempt } from '../base/contract/outcome.js';
-import type { Source } from '../base/contract/source.js';
 import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
 import { QueueFullError } from '../base/errors/error-classes.js';
 import { abortedBy, onAbort } from '../base/interop/abort-listeners.js';
@@ -13,15 +12,16 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import { retryAfter } from '../dispatch/retry-policy.js';
 import type { StreamHandlers } from '../dispatch/types.js';
+import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import { type Caller, rejectCaller } from './caller-stack.js';
 import type { CheckedPoolOptions, CheckedTaskOptions } from './options/check-options.js';
 import { keyRulesOf } from './options/key-option-rules.js';
-import type { Ending } from './pool-types.js';
 import { ReuseWatch } from './reused-task-warning.js';
+import type { Ending } from './streams/stream.js';
 
 /** The stream of calls without a solver name or a key. */
-export const RUN_FEED: StreamId = 0;
-export const NO_SOURCE: Source = { request: () => undefined, close: () => undefined, dropped: 0 };
+const RUN_FEED: StreamId = 0;
+
 const DEFAULT_MAX_ATTEMPTS = 3;
 /** Cancelled calls are rejected in chunks of this size, so that their handlers do not block the event loop. */
 const REJECTIONS_PER_TURN = 2000;
@@ -144,7 +144,7 @@ export class Calls {
 class CallStream implements StreamHandlers {
   readonly id: StreamId;
   readonly solver: string | undefined;
-  readonly source = NO_SOURCE;
+  readonly source = EMPTY_SOURCE;
   readonly timed = false;
   readonly payload = undefined;
   readonly marks = undefined;

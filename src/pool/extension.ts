@@ -16,5 +16,11 @@ export { drainOnSignals } from './api/drain-on-signals.js';
 export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';
 export type { CheckedSolveOptions } from './options/check-options.js';
-export { SOURCE } from './streams/feed-request.js';
-export type { KeptResults, KeptRun, KeptStream, MakeSink, StreamJournal } from './streams/stream-journal.js';
+export type {
+  JournaledResults,
+  JournalSession,
+  MakeSink,
+  StreamDefinition,
+  StreamJournal,
+} from './streams/definition.js';
+export { SOURCE } from './streams/definition.js';

@@ -16,10 +16,10 @@ import type { Supervisor } from '../workers/supervisor.js';
 import { Calls } from './calls.js';
 import { TaskDurations, ThroughputMeter } from './metrics.js';
 import { type CheckedPoolOptions, type Limit, solverNameError } from './options/check-options.js';
-import type { Ending, FeedHandle, FeedRequest } from './pool-types.js';
 import { Shutdown } from './shutdown.js';
 import { countsBySolver, statusOf, withText } from './status.js';
-import { Feeds, type FeedsConfig } from './streams/feeds.js';
+import { OpenStreams } from './streams/open-streams.js';
+import type { Ending, StreamPool } from './streams/stream.js';
 import { WaitingForWorkers } from './waiting-for-workers.js';
 import { connectWorkers } from './worker-events.js';
 
@@ -43,7 +43,8 @@ export interface StageEvents {
   failAll(error: unknown): void;
 }
 
-export interface CoreConfig extends Pick<FeedsConfig, 'sourceOptions' | 'now' | 'after'> {
+export interface CoreConfig extends Pick<StreamPool, 'sourceOptions'> {
+  now(): number;
   /** Where the workers are, unless they are in this process. */
   readonly remote?: CloneRules['remote'];
   readonly concurrency: number;
@@ -60,7 +61,7 @@ export class PoolEngine implements StageEvents {
   readonly logs$: Subject<LogLine> = new Subject();
   readonly stages: PoolStages;
   readonly shutdown: Shutdown;
-  private readonly feeds: Feeds;
+  readonly streams: OpenStreams;
   readonly calls: Calls;
   /** The names of the solvers, once the first worker has told them. */
   private solverNames: readonly string[] | undefined;
@@ -71,7 +72,7 @@ export class PoolEngine implements StageEvents {
   readonly measuring$: Observable<never> = new Observable<never>(() => this.observe(this.durations)).pipe(share());
   private readonly idle$ = this.changed$.pipe(
     startWith(undefined),
-    first(() => this.feeds.size === 0 && this.calls.pending === 0 && !this.stages.dispatcher.hasLeases),
+    first(() => this.streams.size === 0 && this.calls.pending === 0 && !this.stages.dispatcher.hasLeases),
     share(),
   );
   /** Number of tasks that the workers run at a time. The plan may not have seen its last change yet. */
@@ -88,23 +89,22 @@ export class PoolEngine implements StageEvents {
     this.calls = new Calls({
       ...parts,
       slots: () => dispatcher.slots,
-      newStreamId: () => this.feeds.newId(),
+      newStreamId: () => this.streams.newId(),
       rejection: () => this.shutdown.rejection(),
       checkSolver: (solver) => this.refuseSolver(solver),
     });
-    this.feeds = new Feeds({
+    this.streams = new OpenStreams({
       ...config,
       dispatcher,
-      membership,
-      refusal: ({ solver }) => this.refuseSolver(solver),
-      finished: () => this.shutdown.finish(),
+      members: membership,
+      checkSolver: (solver) => this.refuseSolver(solver),
       changed: () => this.changed(),
     });
     this.shutdown = new Shutdown(
       {
         ...parts,
         workers: crew,
-        streams: this.feeds,
+        streams: this.streams,
         calls: this.calls,
         quorum$: membership.summary$,
         status: () => this.status(),
@@ -124,7 +124,7 @@ export class PoolEngine implements StageEvents {
       failCalls: (reason) => {
         for (const { id: feed } of this.calls.streams) dispatcher.cancelQueued(feed, reason);
       },
-      failStreams: (error) => dispatcher.isPaused || this.feeds.cancelWaiting(error),
+      failStreams: (error) => dispatcher.isPaused || this.streams.cancelWaiting(error),
       changed: () => this.changed(),
     });
     connectWorkers({
@@ -151,7 +151,7 @@ export class PoolEngine implements StageEvents {
   }
 
   get unconsumed(): number {
-    return this.feeds.unconsumed;
+    return this.streams.unconsumed;
   }
 
   get size(): number {
@@ -183,8 +183,8 @@ export class PoolEngine implements StageEvents {
     const closing = (this.shutdown.state.early ?? this.shutdown.state.cancellation) !== undefined;
     const { lostWorkers } = crew;
     const workers = crew.status();
-    const rest = { closing, dropped: this.feeds.dropped, lostWorkers, lingering, workers };
-    const counts = statusOf(this.phase, dispatcher, (feed) => this.feeds.total(feed), rest);
+    const rest = { closing, dropped: this.streams.dropped, lostWorkers, lingering, workers };
+    const counts = statusOf(this.phase, dispatcher, (feed) => this.streams.total(feed), rest);
     const { durations } = this;
     const each = [...countsBySolver(dispatcher, this.solverNames)].map(
       ([name, sum]) => [name, { ...sum, ...durations.of(name).read() }] as const,
@@ -195,15 +195,6 @@ export class PoolEngine implements StageEvents {
 
   observe(observer: Observer): () => void {
     return this.stages.observers.add(observer);
-  }
-
-  feed(request: FeedRequest): FeedHandle {
-    return this.feeds.add(request, (handle) => {
-      // The scheduler may have ended the pool while it sent its first values.
-      const { cancellation, step, early } = this.shutdown.state;
-      if (cancellation) handle.cancel(cancellation.error);
-      else if (step !== 'open' && !request.isMission) handle.drain(early);
-    });
   }
 
   broadcast(message: unknown): void {
@@ -222,7 +213,7 @@ export class PoolEngine implements StageEvents {
     if (values.isThreadsJs) stages.dispatcher.setDefaultSerializer(registeredSerializer(config.spread));
     if (this.solverNames) return;
     this.solverNames = offer ?? [];
-    this.feeds.cancelRefused();
+    this.streams.checkSolvers();
     for (const calls of this.calls.streams) {
       const refused = this.refuseSolver(calls.solver);
       if (refused) stages.dispatcher.cancel(calls.id, refused.error);
@@ -244,9 +235,9 @@ export class PoolEngine implements StageEvents {
    * shutdown.
    */
   changed(): void {
-    const { feeds, calls, shutdown, waiting } = this;
+    const { streams, calls, shutdown, waiting } = this;
     this.stages.crew.keepProcessAlive(
-      feeds.size > 0 || calls.pending > 0 || shutdown.state.step !== 'open' || waiting.isAwaited,
+      streams.size > 0 || calls.pending > 0 || shutdown.state.step !== 'open' || waiting.isAwaited,
     );
     if (this.changed$.observed) this.changed$.next();
   }

@@ -28,10 +28,10 @@ import type { Consumer, InContext } from '../results/result-sink.js';
 import { clockOf, openLinks } from './open-workers.js';
 import type { CheckedWorkerPoolOptions, Limit } from './options/check-options.js';
 import type { PoolEngine } from './pool-engine.js';
-import type { Ending, FeedRequest } from './pool-types.js';
 import type { WaitingTasks } from './shutdown.js';
 import { INITIAL_STATUS, statusStream, withText } from './status.js';
-import type { Destination } from './streams/feed-request.js';
+import type { StreamDefinition } from './streams/definition.js';
+import type { Ending } from './streams/stream.js';
 import { createPool } from './topology.js';
 
 /**
@@ -66,11 +66,11 @@ export class SharedRun {
   }).pipe(share({ connector: () => new ReplaySubject<RunOutput>(1) }));
 
   private options: CheckedWorkerPoolOptions<unknown, unknown>;
-  private readonly request: (to: Destination) => FeedRequest;
+  private readonly definition: StreamDefinition;
 
-  constructor(options: CheckedWorkerPoolOptions<unknown, unknown>, request: (to: Destination) => FeedRequest) {
+  constructor(options: CheckedWorkerPoolOptions<unknown, unknown>, definition: StreamDefinition) {
     this.options = options;
-    this.request = request;
+    this.definition = definition;
   }
 
   subscribe(subscriber: Subscriber<unknown>): Subscription {
@@ -150,10 +150,16 @@ export class SharedRun {
         if (ending) run.error(ending.error);
         else run.complete();
       });
-    const stream = pool.feed({
-      ...this.request({ wanted: 'values', consumer: output, inContext: captureContext(), isMission: true, ended }),
+    const stream = pool.streams.open(this.definition, {
+      wanted: 'values',
+      consumer: output,
+      inContext: captureContext(),
       completesEarly: true,
+      onInputEnd: () => shutdown.finish(),
+      ended,
     });
+    // The pool may have failed while it started its workers.
+    if (shutdown.state.cancellation) stream.cancel(shutdown.state.cancellation.error);
     opened$.next(pool);
     opened$.complete();
 

@@ -23,8 +23,8 @@ import type { QuorumSummary } from '../quorum/members.js';
 import { termination } from '../quorum/termination.js';
 import type { Supervisor } from '../workers/supervisor.js';
 import type { Calls } from './calls.js';
-import type { Ending } from './pool-types.js';
-import type { Feeds } from './streams/feeds.js';
+import type { OpenStreams } from './streams/open-streams.js';
+import type { Ending } from './streams/stream.js';
 
 /** What a graceful shutdown does with tasks that have not started. */
 export type WaitingTasks = 'finish' | 'cancel';
@@ -48,7 +48,7 @@ interface ShutdownState {
 interface PoolParts {
   readonly workers: Supervisor;
   readonly dispatcher: Dispatcher;
-  readonly streams: Feeds;
+  readonly streams: OpenStreams;
   readonly calls: Calls;
   readonly quorum$: Observable<QuorumSummary>;
   readonly changed$: Observable<void>;
@@ -157,7 +157,7 @@ export class Shutdown {
     this.update({ step });
     if (!wasOpen) return;
     const { streams, calls, workers, dispatcher, quorum$, changed$ } = this.pool;
-    streams.drain(this.state.early);
+    if (this.state.early) streams.drain(this.state.early);
     calls.endInput();
     const progress$ = changed$.pipe(
       startWith(undefined),

@@ -18,6 +18,5 @@ export function engineSettings(options: CheckedPoolOptions, clock: SchedulerLike
     remote: options.isolation === 'process' ? 'another process' : undefined,
     sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, eventLoop },
     now: () => clock.now(),
-    after: (ms, work) => clock.schedule(work, ms),
   };
 }

@@ -17,7 +17,7 @@ import { engineSettings } from './stage-settings.js';
  *         ▲                     │    │                               │
  *         └────── credits ──────┘    └──► results ──► you ◄── complete
  *
- * Each stream brings its own scheduler and results (`streams/feed-request.ts`) to `engine.feed`.
+ * Each stream brings its own scheduler and results (`streams/definition.ts`) to `engine.streams`.
  */
 export function createPool(
   options: CheckedPoolOptions,

@@ -1,7 +1,7 @@
 import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
-import type { CheckedSolveOptions, KeptStream, StreamJournal } from '../../pool/extension.js';
+import type { CheckedSolveOptions, StreamDefinition, StreamJournal } from '../../pool/extension.js';
 import { withPipes } from './delivery/result-duplex.js';
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
@@ -144,7 +144,7 @@ export function journalOn(
   return {
     path: checkedPath,
     job: settings.job,
-    follow(stream: KeptStream) {
+    follow(stream: StreamDefinition) {
       checkStream(stream);
       return () => new JournalRun(stream, settings);
     },
@@ -184,7 +184,7 @@ function compact({ path, disk }: JournalSettings): Promise<void> {
 }
 
 /** @throws OptionError: the tasks of the stream could not be found again, or not be written down */
-function checkStream({ scheduler, options }: KeptStream): void {
+function checkStream({ scheduler, options }: StreamDefinition): void {
   const { id, transferTask, overflow, onOutcome, payload } = options as CheckedSolveOptions<unknown, unknown>;
   if (transferTask) {
     const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';

@@ -6,12 +6,12 @@ import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import {
   type Dispatcher,
-  type KeptRun,
-  type KeptStream,
+  type JournalSession,
   type MakeSink,
   type ResultConsumer,
   type ResultSink,
   type SinkEvents,
+  type StreamDefinition,
   taskError,
 } from '../../pool/extension.js';
 import { atExit } from './at-exit.js';
@@ -56,8 +56,8 @@ const TAKEN_LENGTH = 500;
 const CLOSING = new Map<string, JournalRun>();
 
 /** One run of a stream whose outcomes are kept in a file. */
-export class JournalRun implements KeptRun, SinkRun, SourceRun {
-  readonly options: KeptStream['options'];
+export class JournalRun implements JournalSession, SinkRun, SourceRun {
+  readonly options: StreamDefinition['options'];
   readonly serializer: Serializer | undefined;
   readonly names: TaskNames = new TaskNames();
   readonly taken: TakenOutcomes = new TakenOutcomes(
@@ -86,7 +86,7 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   /** Continues to restore outcomes when the consumer has taken some. */
   private restoreMore: (() => void) | undefined;
   private known: KnownOutcomes | undefined;
-  private readonly stream: KeptStream;
+  private readonly stream: StreamDefinition;
   private pool: { readonly dispatcher: Dispatcher; readonly feed: StreamId } | undefined;
   private crashes: CrashFile | undefined;
   private source: JournalSource | undefined;
@@ -98,11 +98,11 @@ export class JournalRun implements KeptRun, SinkRun, SourceRun {
   inOrder: OutcomesByName | undefined;
   private index: OutcomeIndex | undefined;
 
-  constructor(stream: KeptStream, settings: JournalSettings) {
+  constructor(stream: StreamDefinition, settings: JournalSettings) {
     const { open, options } = stream;
     this.stream = stream;
     this.options = options;
-    this.serializer = stream.crew.serializer;
+    this.serializer = stream.poolOptions.serializer;
     this.settings = settings;
     this.open = (sink, sourceOptions) => {
       this.source = new JournalSource(this, open, sink, sourceOptions);

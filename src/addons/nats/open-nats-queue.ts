@@ -3,7 +3,7 @@ import type { OpenSource } from '../../base/contract/source.js';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { keptBytes } from '../../base/serialization/serializer.js';
-import { type KeptStream, SOURCE } from '../../pool/extension.js';
+import { SOURCE, type StreamDefinition } from '../../pool/extension.js';
 import { withPipes } from '../journal/delivery/result-duplex.js';
 import { ConnectionError } from './nats-errors.js';
 import { QueueLink, unlessAborted } from './queue-link.js';
@@ -99,7 +99,7 @@ export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQu
       const checked = checkConsume(given);
       const open: OpenSource<unknown> = (sink, sourceOptions) =>
         new QueueSource({ link, store, sources }, checked, sink, sourceOptions);
-      const follow = (stream: KeptStream) => () => ticketedRun(stream, Delivery.ticket);
+      const follow = (stream: StreamDefinition) => () => ticketedRun(stream, Delivery.ticket);
       return {
         scheduler: Object.assign(() => refuseScheduler(), { [SOURCE]: Object.assign(open, { follow, withPipes }) }),
         payload: (message: QueueMessage<T>) => message.data,

@@ -1,13 +1,16 @@
 import type { Ticket } from '../../base/contract/pipeline.js';
 import { dropHeld, emitHeld, Held } from '../../base/interop/held.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
-import type { KeptRun, KeptStream, ResultConsumer } from '../../pool/extension.js';
+import type { JournalSession, ResultConsumer, StreamDefinition } from '../../pool/extension.js';
 
 /**
  * Returns a run whose results carry a ticket of their task, as those of a journal do. So the queue learns when the
  * consumer is done with a result, or has dropped it.
  */
-export function ticketedRun({ open, options }: KeptStream, ticketOf: (task: unknown) => Ticket | undefined): KeptRun {
+export function ticketedRun(
+  { open, options }: StreamDefinition,
+  ticketOf: (task: unknown) => Ticket | undefined,
+): JournalSession {
   /** Results that have not reached the consumer or its buffer. */
   const underWay = new Set<unknown>();
   let isOver = false;

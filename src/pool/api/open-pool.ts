@@ -9,7 +9,6 @@ import {
   checkOpenPoolOptions,
   checkWorker,
 } from '../options/check-options.js';
-import { streams } from '../streams/result-streams.js';
 import { createPool } from '../topology.js';
 import { Pool } from './pool.js';
 
@@ -58,13 +57,10 @@ export function openPool<T, R, S = unknown, A extends boolean | undefined = bool
 }
 
 function openAny<T, R, S>(worker: unknown, given: unknown): Pool<T, R, S> {
-  const checked = checkWorker<T, R>(worker, workerProtocols);
+  const checked = checkWorker(worker, workerProtocols);
   const options = checkOpenPoolOptions(given as OpenPoolOptions | undefined, { size: defaultSize() });
   const open = (): Pool<T, R, S> =>
-    new Pool(
-      createPool(options, openLinks(checked, options), clockOf(checked)),
-      streams({ ...options, worker: checked }),
-    );
+    new Pool(createPool(options, openLinks(checked, options), clockOf(checked)), { ...options, worker: checked });
   return reuse.pool?.({ worker: checked, options }, open) ?? open();
 }
 

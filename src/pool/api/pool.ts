@@ -21,11 +21,19 @@ import { bareObject } from '../../base/interop/pollution.js';
 import { refusal } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/early-end.js';
 import { mayRecordStack, nameCaller } from '../caller-stack.js';
-import { type CheckedTaskOptions, cancelsWaiting, checkLimit, checkTaskOptions } from '../options/check-options.js';
+import {
+  type CheckedTaskOptions,
+  cancelsWaiting,
+  checkLimit,
+  checkOutcomesOptions,
+  checkSolveOptions,
+  checkTaskOptions,
+} from '../options/check-options.js';
+import { mapOptions } from '../options/key-option-rules.js';
 import type { PoolEngine } from '../pool-engine.js';
 import { statusStream } from '../status.js';
 import type { PausableObservable } from '../streams/pausable-observable.js';
-import type { Streams } from '../streams/result-streams.js';
+import { ResultStreams, type StreamPoolOptions } from '../streams/result-streams.js';
 import { inOwnContext } from '../subscriber-context.js';
 
 const NO_OPTIONS: CheckedTaskOptions = /* @__PURE__ */ bareObject();
@@ -72,12 +80,12 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   readonly core: PoolEngine;
   private byName: object | undefined;
   /** @internal */
-  readonly streams: Streams;
+  readonly streams: ResultStreams;
 
   /** @internal */
-  constructor(core: PoolEngine, streams: Streams) {
+  constructor(core: PoolEngine, options: StreamPoolOptions) {
     this.core = core;
-    this.streams = streams;
+    this.streams = new ResultStreams(core, options);
     this.status$ = inOwnContext(statusStream(core));
     this.quorum$ = inOwnContext(core.quorum$);
     this.logs$ = inOwnContext(core.logs$);
@@ -250,7 +258,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
     options?: StreamOptions<T, R, S, N, P, M, K>,
   ): PausableObservable<NoInfer<P>> {
-    return this.streams.values(this.core, scheduler, options);
+    return this.streams.observable('values', scheduler, checkSolveOptions(options as never));
   }
 
   /**
@@ -273,7 +281,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
     options?: StreamOptions<T, R, S, N, ResultFor<R, S, N>, M, K>,
   ): PausableObservable<Outcome<Scheduled<M, TaskFor<T, S, N>, K>, ResultFor<R, S, N>>> {
-    return this.streams.outcomes(this.core, scheduler, options);
+    return this.streams.observable('outcomes', scheduler, checkOutcomesOptions(options as never));
   }
 
   /**
@@ -302,7 +310,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
     options?: StreamOptions<T, R, S, N, P, M, K>,
   ): AsyncIterableIterator<NoInfer<P>> {
-    return this.streams.iteration(this.core, scheduler, options);
+    return this.streams.iterator(scheduler, checkSolveOptions(options as never));
   }
 
   /**
@@ -335,7 +343,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   ): Promise<NoInfer<P>[]> {
     const origin = new Error();
     try {
-      return await lastValueFrom(this.streams.inOrder(this.core, scheduler, options).pipe(toArray()));
+      const inOrder = { ...checkSolveOptions(options as never), ...mapOptions(options as never) };
+      return await lastValueFrom(this.streams.all<P>(scheduler, inOrder).pipe(toArray()));
     } catch (error) {
       throw nameCaller(error, origin, options?.signal);
     }
@@ -368,7 +377,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     M = unknown,
     K extends PropertyKey = never,
   >(options?: StreamOptions<T, R, S, N, P, M, K>): TransformStream<Scheduled<M, TaskFor<T, S, N>, K>, NoInfer<P>> {
-    return this.streams.transform(this.core, options);
+    return this.streams.transform(checkSolveOptions(options as never));
   }
 
   /**

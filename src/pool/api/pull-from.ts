@@ -6,7 +6,7 @@ import { Outlet } from '../../pipeline/outlet.js';
 import { callable, checkAll, or } from '../../platform/option-rules.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
 import { overflowRule } from '../options/solve-option-rules.js';
-import { SOURCE, sourceFor } from '../streams/feed-request.js';
+import { SOURCE, sourceFor } from '../streams/definition.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 
 /** Options of `pullFrom`. */

@@ -16,7 +16,7 @@ import type { Rule } from '../../platform/option-rules.js';
 import { openLinks } from '../open-workers.js';
 import { checkWorkerPoolOptions } from '../options/check-options.js';
 import { SharedRun } from '../shared-run.js';
-import { streamOf } from '../streams/feed-request.js';
+import { defineStream } from '../streams/definition.js';
 import { WorkerPool } from './worker-pool-observable.js';
 
 /**
@@ -112,8 +112,8 @@ export function workerPoolFactory<P>(given: unknown, moreRules?: Record<string, 
     workerProtocols,
     moreRules,
   );
-  const request = streamOf(options.scheduler, options);
+  const definition = defineStream(options.scheduler, options, options);
   // This rejects `setupData` that no worker could receive.
   openLinks(options.worker, options);
-  return () => new WorkerPool(new SharedRun(options, request));
+  return () => new WorkerPool(new SharedRun(options, definition));
 }

@@ -65,7 +65,7 @@ export class PausableObservable<T> extends Observable<T> implements AsyncIterabl
 
 /** Returns an iterator that subscribes to an Observable, and pauses its pipe while the loop is behind. */
 const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
-  new ResultIterator<T>((consumer, _inContext, ended) => {
+  new ResultIterator<T>((consumer, ended) => {
     const requested: unknown[] = [];
     const fail = (error: unknown): void => ended({ error });
     const next = (values: T[]): void => {
@@ -88,5 +88,5 @@ const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
       source.close();
       ended(undefined);
     };
-    return { drain: close, cancel: close, abandon: close };
+    return { cancel: close, abandon: close };
   });

@@ -1,126 +1,140 @@
-import { isObservable, type Subscriber } from 'rxjs';
+import { isObservable, type Subscriber, type TeardownLogic } from 'rxjs';
 import { captureContext, warn } from '#platform';
-import type { Outcome } from '../../base/contract/outcome.js';
-import type { SolveOptions } from '../../base/contract/pool-options.js';
-import type { Scheduler } from '../../base/contract/scheduler.js';
 import { PoolClosedError } from '../../base/errors/error-classes.js';
 import { Downstream } from '../../pipeline/downstream.js';
 import { EnclosingPipelines } from '../../pipeline/enclosing-pipelines.js';
 import { Outlet } from '../../pipeline/outlet.js';
-import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { interruptionWarning } from '../../quorum/early-end.js';
-import { type CheckedSolveOptions, checkOutcomesOptions, checkSolveOptions } from '../options/check-options.js';
-import { mapOptions } from '../options/key-option-rules.js';
+import type { Consumer } from '../../results/result-sink.js';
+import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
 import type { PoolEngine } from '../pool-engine.js';
-import type { FeedRequest } from '../pool-types.js';
-import { type Destination, journalOf, sourceFor, streamFrom, streamOf, writtenStream } from './feed-request.js';
+import { defineStream, type StreamDefinition, type StreamJournal, type StreamOptions } from './definition.js';
 import { PausableObservable } from './pausable-observable.js';
-import { type BeginIteration, ResultIterator } from './result-iterator.js';
-import { createTransformStream } from './transform-stream.js';
+import { ResultIterator } from './result-iterator.js';
+import type { Destination, Ending, Stream } from './stream.js';
 
-/** Creates streams of results on a pool. All options are checked before a method returns. */
-export interface Streams {
-  readonly downstream: Downstream;
-  values<T, R, P>(
-    core: PoolEngine,
-    scheduler: Scheduler<T>,
-    options: SolveOptions<T, R, P, unknown> | undefined,
-  ): PausableObservable<NoInfer<P>>;
-  outcomes<T, R>(
-    core: PoolEngine,
-    scheduler: Scheduler<T>,
-    options: SolveOptions<T, R, R, unknown> | undefined,
-  ): PausableObservable<Outcome<T, R>>;
-  /** The values behind `pool.map`. */
-  inOrder<T, R, P>(
-    core: PoolEngine,
-    scheduler: Scheduler<T>,
-    options: SolveOptions<T, R, P, unknown> | undefined,
-  ): PausableObservable<P>;
-  iteration<T, R, P>(
-    core: PoolEngine,
-    scheduler: Scheduler<T>,
-    options: SolveOptions<T, R, P, unknown> | undefined,
-  ): AsyncIterableIterator<P>;
-  transform<T, R, P>(
-    core: PoolEngine,
-    options: SolveOptions<T, R, P, unknown> | undefined,
-  ): TransformStream<T, NoInfer<P>>;
-}
+export type StreamPoolOptions = StreamDefinition['poolOptions'] & { readonly stopTimeout: number };
 
-/** Creates streams on an open pool. Each subscription, iteration or pair of web streams is one stream of tasks. */
-export function streams(pool: object): Streams {
-  const checked = <T, R>(options: SolveOptions<T, R, unknown, unknown> | undefined): CheckedSolveOptions<T, R> =>
-    checkSolveOptions<T, R>(options as SolveOptions<T, R> | undefined);
-  const of = <T, R>(scheduler: Scheduler<T>, options: CheckedSolveOptions<T, R>): Request =>
-    streamOf(scheduler, options, pool);
-  const downstream = new Downstream();
-  const enclosing = new EnclosingPipelines();
-  const observable = <T, R, V>(
-    core: PoolEngine,
-    wanted: Wanted,
-    scheduler: Scheduler<T>,
-    options: CheckedSolveOptions<T, R>,
-  ): PausableObservable<V> => {
-    const request = of(scheduler, options);
-    const results$ = stream<V>(core, wanted, (to) => ({ ...request(to), completesEarly: true }), downstream);
+/** The forms in which an open pool returns results. Each subscription, iteration or pair of web streams is one `Stream`. */
+export class ResultStreams {
+  readonly downstream: Downstream = new Downstream();
+  private readonly enclosing = new EnclosingPipelines();
+  private readonly pool: PoolEngine;
+  private readonly poolOptions: StreamPoolOptions;
+
+  constructor(pool: PoolEngine, poolOptions: StreamPoolOptions) {
+    this.pool = pool;
+    this.poolOptions = poolOptions;
+  }
+
+  /** Returns an Observable that a graceful shutdown completes. */
+  observable<V>(wanted: 'values' | 'outcomes', scheduler: unknown, options: StreamOptions): PausableObservable<V> {
+    const definition = defineStream(scheduler, options, this.poolOptions);
     return new PausableObservable((subscriber) => {
-      const { closing } = core.shutdown;
+      const { closing } = this.pool.shutdown;
       if (closing) {
         const stop = {
           early: { ...closing, isWanted: true },
-          timeout: DEFAULT_TIMEOUTS.stopTimeout,
+          timeout: this.poolOptions.stopTimeout,
           shared: [],
         } as const;
-        const report = (isFirst: boolean) => reportUnstarted(closing.why, scheduler, options.onInterrupted, isFirst);
-        if (enclosing.interrupt(subscriber, stop, report)) return undefined;
-      } else enclosing.accepted(subscriber);
-      return results$.subscribe(subscriber);
+        const report = (isFirst: boolean) => reportUnstarted(closing.why, definition, isFirst);
+        if (this.enclosing.interrupt(subscriber, stop, report)) return undefined;
+      } else this.enclosing.accepted(subscriber);
+      return this.subscribe(definition, subscriber, wanted, true);
     });
-  };
-  return {
-    downstream,
-    values: (core, scheduler, options) => observable(core, 'values', scheduler, checked(options)),
-    outcomes: (core, scheduler, options) =>
-      observable(core, 'outcomes', scheduler, checkOutcomesOptions(options as never)),
-    inOrder: (core, scheduler, options) =>
-      stream(core, 'values', of(scheduler, { ...checked(options), ...mapOptions(options as never) }), downstream),
-    iteration(core, scheduler, options) {
-      const checkedOptions = checked(options);
-      const open = sourceFor(scheduler, checkedOptions.overflow);
-      const results = new ResultIterator<never>(begin(core, streamFrom(open, checkedOptions, pool, scheduler)));
-      return (journalOf(checkedOptions, open)?.withPipes(results) as typeof results | undefined) ?? results;
-    },
-    transform<T, R, P>(core: PoolEngine, options: SolveOptions<T, R, P, unknown> | undefined) {
-      const checkedOptions = checked(options);
-      return createTransformStream(
-        writtenStream<T>,
-        ({ open }) => begin(core, streamFrom(open, checkedOptions, pool)),
-        journalOf(checkedOptions),
-      );
-    },
-  };
+  }
+
+  /** Returns an Observable that errors unless it has emitted every result. */
+  all<V>(scheduler: unknown, options: StreamOptions): PausableObservable<V> {
+    const definition = defineStream(scheduler, options, this.poolOptions);
+    return new PausableObservable((subscriber) => this.subscribe(definition, subscriber, 'values', false));
+  }
+
+  iterator<V>(scheduler: unknown, options: StreamOptions): AsyncIterableIterator<V> {
+    const definition = defineStream(scheduler, options, this.poolOptions);
+    const results = new ResultIterator<V>((consumer, ended) =>
+      this.open(definition, {
+        wanted: 'pulled values',
+        consumer,
+        inContext: captureContext(),
+        completesEarly: false,
+        ended,
+      }),
+    );
+    return (definition.journal?.withPipes(results) as typeof results | undefined) ?? results;
+  }
+
+  /**
+   * Returns a pair of web streams, which the first write or read starts. An error ends both of them, and if one is
+   * aborted or cancelled, the other fails with the same reason.
+   */
+  transform<T, V>(options: StreamOptions): TransformStream<T, V> {
+    const input = fromWritableStream<T>({
+      begin: () => results.begin(),
+      aborted: (reason) => results.cancel(reason),
+    });
+    // Web streams call each other, so the first write or read may come from any async context.
+    const inContext = captureContext();
+    const results: ResultIterator<V> = new ResultIterator((consumer, onEnd) => {
+      const definition = defineStream(undefined, options, this.poolOptions, input.open);
+      const ended = (ending: Ending): void => {
+        input.refuse(ending ? ending.error : new PoolClosedError('the pool is closed: it takes no more tasks'));
+        onEnd(ending);
+      };
+      return this.open(definition, { wanted: 'pulled values', consumer, inContext, completesEarly: false, ended });
+    });
+    const readable = new ReadableStream<V>(
+      {
+        async pull(controller) {
+          const step = await results.next();
+          if (step.done) controller.close();
+          else controller.enqueue(step.value);
+        },
+        cancel(reason) {
+          input.refuse(reason);
+          return results.leave(reason);
+        },
+      },
+      // Unread results stay in the result buffer, where they count against `resultCapacity`.
+      { highWaterMark: 0 },
+    );
+    const pair = { readable, writable: input.writable };
+    const journal = options.journal as StreamJournal | undefined;
+    return (journal?.withPipes(results, pair) as typeof pair | undefined) ?? pair;
+  }
+
+  private subscribe(
+    definition: StreamDefinition,
+    subscriber: Subscriber<unknown>,
+    wanted: 'values' | 'outcomes',
+    completesEarly: boolean,
+  ): TeardownLogic {
+    const rejection = this.pool.shutdown.rejection();
+    if (rejection) return subscriber.error(rejection.error);
+    const inContext = captureContext();
+    let hasEnded = false;
+    const ended = (ending: Ending): void => {
+      hasEnded = true;
+      const notify = () => (ending ? subscriber.error(ending.error) : subscriber.complete());
+      this.downstream.follow([subscriber], () => inContext(notify));
+    };
+    const consumer = new PausableSubscriber(subscriber);
+    const stream = this.open(definition, { wanted, consumer, inContext, completesEarly, ended });
+    return () => {
+      if (!hasEnded) stream?.abandon(new DOMException('the subscriber left', 'AbortError'));
+    };
+  }
+
+  private open(definition: StreamDefinition, destination: Destination): Stream | undefined {
+    const rejection = this.pool.shutdown.rejection();
+    if (!rejection) return this.pool.streams.open(definition, destination);
+    destination.ended(rejection);
+    return undefined;
+  }
 }
 
-type Wanted = 'values' | 'outcomes';
-type Request = (to: Destination) => FeedRequest;
-
-/** Reports a stream that a shutdown has kept from starting, with the tasks that it has at hand, as `of(task)` does. */
-function reportUnstarted(
-  why: string,
-  scheduler: unknown,
-  onInterrupted: FeedRequest['onInterrupted'],
-  shouldWarn: boolean,
-): void {
-  const givenUp: unknown[] = Array.isArray(scheduler) ? [...scheduler] : [];
-  if (onInterrupted && isObservable(scheduler))
-    scheduler.subscribe({ next: (task) => givenUp.push(task), error: () => undefined }).unsubscribe();
-  const reason = new PoolClosedError(`${why} before this stream was started`, { givenUp });
-  if (onInterrupted) onInterrupted(reason);
-  else if (shouldWarn) warn(interruptionWarning(reason));
-}
-
-class PausableConsumer {
+class PausableSubscriber implements Consumer<unknown> {
   readonly outlet = new Outlet();
   private readonly subscriber: Subscriber<unknown>;
 
@@ -138,38 +152,13 @@ class PausableConsumer {
   }
 }
 
-function stream<V>(core: PoolEngine, wanted: Wanted, request: Request, downstream: Downstream): PausableObservable<V> {
-  return new PausableObservable((subscriber) => {
-    const refused = core.shutdown.rejection();
-    if (refused) return subscriber.error(refused.error);
-    const inContext = captureContext();
-    let isOver = false;
-    const consumer = new PausableConsumer(subscriber as Subscriber<unknown>);
-    const handle = core.feed(
-      request({
-        wanted,
-        consumer,
-        inContext,
-        isMission: false,
-        ended: (ending) => {
-          isOver = true;
-          downstream.follow([subscriber], () =>
-            inContext(() => (ending ? subscriber.error(ending.error) : subscriber.complete())),
-          );
-        },
-      }),
-    );
-    return () => {
-      if (!isOver) handle.abandon(new DOMException('the subscriber left', 'AbortError'));
-    };
-  });
-}
-
-function begin(core: PoolEngine, request: Request): BeginIteration {
-  return (consumer, inContext, ended) => {
-    const refused = core.shutdown.rejection();
-    if (!refused) return core.feed(request({ wanted: 'pulled values', consumer, inContext, isMission: false, ended }));
-    ended(refused);
-    return undefined;
-  };
+/** Reports a stream that a shutdown has kept from starting, with the tasks that its scheduler gives synchronously. */
+function reportUnstarted(why: string, { scheduler, options }: StreamDefinition, shouldWarn: boolean): void {
+  const { onInterrupted } = options;
+  const givenUp: unknown[] = Array.isArray(scheduler) ? [...scheduler] : [];
+  if (onInterrupted && isObservable(scheduler))
+    scheduler.subscribe({ next: (task) => givenUp.push(task), error: () => undefined }).unsubscribe();
+  const reason = new PoolClosedError(`${why} before this stream was started`, { givenUp });
+  if (onInterrupted) onInterrupted(reason);
+  else if (shouldWarn) warn(interruptionWarning(reason));
 }

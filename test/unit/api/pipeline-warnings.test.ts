@@ -158,3 +158,18 @@ it.each([
   expect(run.values).toEqual([5]);
   expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^worker 1 .* recycled.*timeout/)));
 });
+
+it("waits for the pool's stopTimeout when it stops a pipeline that opens a stream for each value", async () => {
+  const pool = openPool(worker, { size: 1, stopTimeout: 200 });
+  const source$ = new rx.Subject<number>();
+  const neverCompleting$ = pullFrom(source$).pipe(rx.concatWith(rx.NEVER));
+  const run = collect(neverCompleting$.pipe(mapAsync((n) => pool.solve([n]))));
+  source$.next(1);
+  await vi.advanceTimersByTimeAsync(10);
+  const closed = pool.close();
+  source$.next(2);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(warnings.join()).toContain('did not complete within 200 ms');
+  expect(run.ending).toBe('complete');
+  await closed;
+});

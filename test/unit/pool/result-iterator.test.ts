@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Ending } from '../../../src/pool/pool-types.js';
 import { ResultIterator } from '../../../src/pool/streams/result-iterator.js';
+import type { Ending } from '../../../src/pool/streams/stream.js';
 import { PullBuffer } from '../../../src/results/result-buffer.js';
 import { Heard } from '../results/sink-recorder.js';
 import { settled } from '../scheduler/settled.js';
@@ -13,12 +13,11 @@ class Stream extends Heard {
   end: (ending?: Ending) => void = () => undefined;
   /** Whether the stream ends as soon as it is abandoned. */
   endsAtOnce = true;
-  readonly iteration = new ResultIterator<string>((consumer, inContext, ended) => {
+  readonly iteration = new ResultIterator<string>((consumer, ended) => {
     this.begun++;
     this.end = ended;
-    this.buffer = new PullBuffer(consumer, inContext, this, 16);
+    this.buffer = new PullBuffer(consumer, (work) => work(), this, 16);
     return {
-      drain: () => undefined,
       cancel: (reason) => this.log.push(`cancel: ${reason}`),
       abandon: (reason) => {
         this.log.push(`abandon: ${(reason as Error).message ?? reason}`);
@@ -85,7 +84,7 @@ describe('an iteration', () => {
   });
 
   test('is refused with the first next()', async () => {
-    const iteration = new ResultIterator((_consumer, _inContext, ended) => {
+    const iteration = new ResultIterator((_consumer, ended) => {
       ended({ error: 'closed' });
       return undefined;
     });
@@ -134,10 +133,9 @@ describe('an iteration', () => {
 
   test('can be left from within its beginning', async () => {
     const log: unknown[] = [];
-    const iteration: ResultIterator<string> = new ResultIterator((_consumer, _inContext, ended) => {
+    const iteration: ResultIterator<string> = new ResultIterator((_consumer, ended) => {
       void iteration.return();
       return {
-        drain: () => undefined,
         cancel: () => undefined,
         abandon: () => {
           log.push('abandoned');

@@ -1,7 +1,7 @@
 import { Duplex, type Writable } from 'node:stream';
 import type { Ticket } from '../../../base/contract/pipeline.js';
 import { Claim } from '../../../base/interop/claim.js';
-import type { KeptResults } from '../../../pool/extension.js';
+import type { JournaledResults } from '../../../pool/extension.js';
 import { followPipe, pipesOf } from './node-pipes.js';
 import { followWebPipes } from './web-pipes.js';
 
@@ -9,7 +9,7 @@ import { followWebPipes } from './web-pipes.js';
  * Returns the iterator of `iterate`, or the pair of `transform`, as an object that is also a Node stream. `pipeline`
  * shows its destination only to those, and reads all others into a buffer that nobody can ask.
  */
-export function withPipes(results: KeptResults, pair?: TransformStream): object {
+export function withPipes(results: JournaledResults, pair?: TransformStream): object {
   const stream = new ResultDuplex(results, pair?.writable);
   if (!pair) {
     return Object.assign(stream, {
@@ -31,14 +31,14 @@ export function withPipes(results: KeptResults, pair?: TransformStream): object 
 }
 
 class ResultDuplex extends Duplex {
-  readonly #results: KeptResults;
+  readonly #results: JournaledResults;
   readonly #tasks: WritableStream | undefined;
   readonly #pipes = new WeakMap<Writable, ReturnType<typeof followPipe>>();
   /** Those of the results in the buffer. */
   readonly #tickets: (Ticket | undefined)[] = [];
   #writer: WritableStreamDefaultWriter | undefined;
 
-  constructor(results: KeptResults, tasks: WritableStream | undefined) {
+  constructor(results: JournaledResults, tasks: WritableStream | undefined) {
     super({ objectMode: true, readableHighWaterMark: 0, writableHighWaterMark: 1, ...(!tasks && { writable: false }) });
     this.#results = results;
     this.#tasks = tasks;

@@ -4,7 +4,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Serializer } from '../../../base/serialization/serializer.js';
 import { canRead, type Sample, sampleOf } from '../../../base/wire/serializer-sample.js';
-import type { KeptStream } from '../../../pool/extension.js';
+import type { StreamDefinition } from '../../../pool/extension.js';
 import type { Job } from '../format/record-text.js';
 import { fromText, toText } from '../format/value-text.js';
 
@@ -19,10 +19,14 @@ const RANDOM = /[A-Z].*[A-Z\d]|\d.*[A-Z]|^(?=.*\d)(?=.*[a-f])[\da-f]+$/;
  * @param path - the journal as the user calls it
  * @param real - where it is
  */
-export function jobOf({ crew, options }: KeptStream, text: string, path: string, real: string): Job {
-  const { worker } = crew;
+export function jobOf({ poolOptions, options }: StreamDefinition, text: string, path: string, real: string): Job {
+  const { worker } = poolOptions;
   const url = worker.kind === 'url' ? worker.url : undefined;
-  const rest = { solver: options.solver, text, sample: crew.serializer && toText(sampleOf(crew.serializer, 'pool')) };
+  const rest = {
+    solver: options.solver,
+    text,
+    sample: poolOptions.serializer && toText(sampleOf(poolOptions.serializer, 'pool')),
+  };
   if (url?.protocol === 'file:')
     return { ...fileOf(fileURLToPath(url), dirname(resolve(path)), dirname(real)), ...rest };
   // Nothing tells a function that was mended from another one.

@@ -1,0 +1,153 @@
+import { isObservable } from 'rxjs';
+import { inlineScheduler } from '#inline';
+import type { Scheduler } from '../../base/contract/scheduler.js';
+import type { OpenSource, Overflow, Source } from '../../base/contract/source.js';
+import type { StreamId } from '../../base/contract/task.js';
+import type { HoldingIterator } from '../../base/interop/held.js';
+import { isThenable } from '../../base/interop/is-thenable.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
+import { markTasks } from '../../base/task-marks.js';
+import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import { retryAfter } from '../../dispatch/retry-policy.js';
+import type { StreamConfig, StreamHandlers } from '../../dispatch/types.js';
+import { fairClock, rxjsClock } from '../../platform/clocks.js';
+import { refusal } from '../../platform/option-rules.js';
+import type { InContext, ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
+import type { StartScheduler } from '../../scheduler/adapters/from-thread.js';
+import { sourceOf } from '../../scheduler/open-scheduler.js';
+import { isDropping } from '../../scheduler/overflow-buffer.js';
+import type { CheckedWorker } from '../../workers/check-worker.js';
+import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
+import type { CheckedSolveOptions } from '../options/check-options.js';
+import { keyRulesOf } from '../options/key-option-rules.js';
+
+export type StreamOptions = CheckedSolveOptions<unknown, unknown>;
+
+/** A scheduler with its options. Like a cold Observable, it can be run once for each subscription. */
+export interface StreamDefinition {
+  /** The scheduler as it was given. Undefined if the tasks are written to a `WritableStream`. */
+  readonly scheduler: unknown;
+  readonly open: OpenSource<unknown>;
+  readonly options: StreamOptions;
+  readonly poolOptions: { readonly worker: CheckedWorker; readonly serializer?: Serializer | undefined };
+  readonly journal: StreamJournal | undefined;
+  newSession: (() => JournalSession) | undefined;
+}
+
+/** An add-on that tracks which outcomes the consumer has taken: a file journal, or a queue on a server. */
+export interface StreamJournal {
+  /**
+   * Returns a function that creates the session for each run of a stream.
+   *
+   * @throws OptionError: the journal does not support the stream.
+   */
+  follow(stream: StreamDefinition): () => JournalSession;
+  /** Wraps the iterator, or else the pair, so that it learns when the streams it is piped to have written a result. */
+  withPipes(results: JournaledResults, pair?: TransformStream): object;
+}
+
+/** Wraps the source and the sink of one run of a stream. */
+export interface JournalSession {
+  /** Called before the source is opened. */
+  join(dispatcher: Dispatcher, stream: StreamId): void;
+  readonly open: OpenSource<unknown>;
+  sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink;
+}
+
+export type MakeSink = (target: ResultConsumer, options: StreamOptions, events: SinkEvents) => ResultSink;
+
+/** The results of `iterate` or `transform`. */
+export interface JournaledResults extends AsyncIterableIterator<unknown>, HoldingIterator {
+  return(): Promise<IteratorResult<unknown, undefined>>;
+  /** Ends the iteration and delivers nothing more. Resolves once the scheduler is released. */
+  leave(reason: unknown): Promise<void>;
+}
+
+/** @throws OptionError: `scheduler` is not a scheduler, or the journal does not support the stream. */
+export function defineStream(
+  scheduler: unknown,
+  options: StreamOptions,
+  poolOptions: StreamDefinition['poolOptions'],
+  open: OpenSource<unknown> = sourceFor(scheduler as Scheduler<unknown>, options.overflow),
+): StreamDefinition {
+  // The source of a queue on a server is its own journal.
+  const journal = (options.journal ?? ('follow' in open ? open : undefined)) as StreamJournal | undefined;
+  const definition: StreamDefinition = { scheduler, open, options, poolOptions, journal, newSession: undefined };
+  definition.newSession = journal?.follow(definition);
+  return definition;
+}
+
+/** Holds the source of a scheduler such as `pullFrom(…)`. The pool reads it directly, so that a drain loses nothing. */
+export const SOURCE: unique symbol = Symbol('source');
+
+/**
+ * Returns the function that opens a scheduler as a source.
+ *
+ * @throws OptionError: `scheduler` is not a scheduler.
+ */
+export function sourceFor<T>(scheduler: Scheduler<T>, overflow: Overflow | undefined): OpenSource<T> {
+  const own = (scheduler as { [SOURCE]?: OpenSource<T> } | undefined)?.[SOURCE];
+  // An overflow strategy applies to what an Observable emits, so it has to be subscribed to.
+  if (own && !(isDropping(overflow) && isObservable(scheduler))) return own;
+  return sourceOf<T>(scheduler, overflow, startScheduler).open;
+}
+
+const startScheduler: StartScheduler = (thread, data, sourceOptions, events) =>
+  thread.kind === 'inline'
+    ? inlineScheduler({ ...sourceOptions, ...thread, data, clock: rxjsClock }, events)
+    : schedulerThread({ ...sourceOptions, source: thread, data, clock: fairClock }, events);
+
+/** Derives the dispatcher's settings for a stream whose source is open. */
+export function dispatchConfig(
+  id: StreamId,
+  { scheduler, options }: StreamDefinition,
+  { upstream }: Source,
+  { wanted }: ResultConsumer,
+): StreamConfig {
+  const { ordered, priority, timeout, processResult, onOutcome } = options;
+  const isFromBroker = (onOutcome ?? options.payload) !== undefined;
+  // An outcome holds only one value, and so does a journal's record of a broker's message.
+  const takesOneResult = wanted === 'outcomes' || (onOutcome && !processResult) || (options.journal && isFromBroker);
+  return {
+    id,
+    kind: 'stream',
+    solver: options.solver,
+    queue: { ranked: priority !== undefined, ordered, keyRules: options.key && keyRulesOf(options) },
+    queueCapacity: upstream?.queueLimit || undefined,
+    isLossy: upstream?.isLossy && !priority,
+    retainsTasks: ordered || wanted === 'outcomes' || (processResult ?? onOutcome) !== undefined,
+    // What is written to `transform()` does not come from a broker that this stream could slow down.
+    ackConcurrency: scheduler && isFromBroker ? options.processConcurrency : undefined,
+    resultCapacity: options.resultCapacity,
+    resultBytes: options.resultBytes,
+    maxAttempts: options.maxAttempts,
+    timeout: typeof timeout === 'number' ? timeout : undefined,
+    rerun: takesOneResult ? undefined : options.rerun,
+  };
+}
+
+/** Binds the options that are called for each task to the async context of the consumer. */
+export function taskCallbacks(
+  { key, priority, timeout, transferTask, payload, retry, onProgress }: StreamOptions,
+  inContext: InContext,
+): Required<Pick<StreamHandlers, 'marks' | 'payload' | 'retryAfter' | 'progress'>> {
+  const marks = markTasks({
+    key,
+    priority,
+    transferTask,
+    timeout: typeof timeout === 'function' ? timeout : undefined,
+  });
+  return {
+    marks: marks && ((values) => inContext(() => marks(values))),
+    payload: payload && ((value) => inContext(() => readPayload(payload, value))),
+    retryAfter: (task, thrown) => inContext(() => retryAfter(retry, task, thrown)),
+    progress: (task, value) => inContext(() => onProgress?.(value, task.value)),
+  };
+}
+
+function readPayload(payload: (value: unknown) => unknown, value: unknown): unknown {
+  const part = payload(value);
+  if (!isThenable(part)) return part;
+  part.then(undefined, () => undefined);
+  throw refusal('payload', payload, 'a function that returns no promise: await in the scheduler or in the solver');
+}
