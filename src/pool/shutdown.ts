@@ -162,7 +162,7 @@ export class Shutdown {
     const progress$ = changed$.pipe(
       startWith(undefined),
       map(() => ({
-        quiet: dispatcher.isQuiet,
+        quiet: dispatcher.isQuiet && !streams.isOpening,
         drained: streams.size === 0 && calls.pending === 0,
         abandoned: dispatcher.hasAbandoned,
       })),

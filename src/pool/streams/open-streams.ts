@@ -10,6 +10,7 @@ export class OpenStreams {
   /** Id 0 belongs to the `run()` calls of the default solver. */
   private nextId: StreamId = 1;
   private droppedByEnded = 0;
+  private opening = 0;
 
   constructor(pool: StreamPool) {
     this.pool = pool;
@@ -17,6 +18,11 @@ export class OpenStreams {
 
   get size(): number {
     return this.byId.size;
+  }
+
+  /** Whether a scheduler is being started. It may bring tasks, although the dispatcher does not know it yet. */
+  get isOpening(): boolean {
+    return this.opening > 0;
   }
 
   /** Number of values of all schedulers so far that never became tasks. */
@@ -47,7 +53,13 @@ export class OpenStreams {
     const stream = new Stream(this.newId(), definition, destination, this.pool, this.remove);
     // Register it first, because its scheduler may close the pool as soon as it starts.
     this.byId.set(stream.id, stream);
-    stream.open();
+    this.opening++;
+    try {
+      stream.open();
+    } finally {
+      this.opening--;
+    }
+    this.pool.changed();
     return stream;
   }
 
