@@ -174,7 +174,7 @@ export class Outbox {
       }
       if (this.init.reportsMemory) this.writeMemoryUse();
       this.nextLease = -1;
-      env.post(writer.take(), moved);
+      env.post(writer.takeMessage(), moved);
       this.published = 0;
       this.followsOutput = false;
       this.shared?.store(OUTBOX_STATE, outboxState(++this.messages, 0));

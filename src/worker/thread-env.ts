@@ -1,13 +1,13 @@
 import type { TaskContext } from '../base/contract/solver.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
-import type { Packed } from '../base/serialization/value-format.js';
+import type { PackedMessage } from '../base/serialization/value-format.js';
 import type { MemoryUse, UpFrame } from '../base/wire/worker-frames.js';
 import type { MicrotaskGate } from './microtask-gate.js';
 
 /** What the worker runtime needs from its thread. */
 export interface ThreadEnv {
   /** Sends a frame, or the content of the outbox. */
-  readonly post: (message: UpFrame | Packed, transfer?: TransferList) => void;
+  readonly post: (message: UpFrame | PackedMessage, transfer?: TransferList) => void;
   /** Undefined if no other task can run in this thread while one waits. */
   readonly gate?: MicrotaskGate | undefined;
   /** Where `now()` began, in ms of a clock that all threads share. */

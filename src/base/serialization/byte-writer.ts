@@ -1,9 +1,7 @@
-import { FLOAT, INTEGER, LATIN1, NodeBuffer, type NodeBytes, UTF16 } from './value-format.js';
+import { FLOAT, INTEGER, LATIN1, MAX_STRING_MESSAGE, NodeBuffer, type NodeBytes, UTF16 } from './value-format.js';
 
 /** A longer text is copied faster by native code. */
 const SHORT_TEXT = 32;
-/** A text of this length becomes a `Buffer` without new memory. */
-const SHORT_MESSAGE = 2048;
 
 /** Writes numbers and texts into memory that grows as needed. */
 export class ByteWriter {
@@ -96,9 +94,9 @@ export class ByteWriter {
 
   /** The same as a text, if that is short and this is Node. */
   protected toText(): string | undefined {
-    if (!NodeBuffer || this.length > SHORT_MESSAGE) return undefined;
-    const { buffer, byteOffset } = this.bytes;
-    return NodeBuffer.from(buffer, byteOffset, this.length).toString('latin1', 0, this.length);
+    if (!NodeBuffer || this.length > MAX_STRING_MESSAGE) return undefined;
+    this.buffer ??= NodeBuffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
+    return this.buffer.toString('latin1', 0, this.length);
   }
 
   /** Discards what was written. */

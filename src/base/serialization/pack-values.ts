@@ -2,7 +2,7 @@ import type { TransferList } from '../contract/transfer-list.js';
 import { type CloneRoot, cloneError } from './clone-error.js';
 import { tagOf } from './clone-fault.js';
 import { encodeWith, type Serializer } from './serializer.js';
-import type { CloneRules, Packed } from './value-format.js';
+import type { CloneRules, Packed, PackedMessage } from './value-format.js';
 import { ValueReader } from './value-reader.js';
 import { ValueWriter } from './value-writer.js';
 
@@ -15,7 +15,7 @@ export function pack(value: unknown, rules: CloneRules = {}, moved?: TransferLis
 
 export const unpack = (message: Packed): unknown => new ValueReader(message).read();
 
-export function unpackAll(message: Packed): unknown[] {
+export function unpackAll(message: PackedMessage): unknown[] {
   const reader = new ValueReader(message);
   const values: unknown[] = [];
   while (!reader.isAtEnd) values.push(reader.read());
@@ -24,7 +24,7 @@ export function unpackAll(message: Packed): unknown[] {
 
 /** Does to a message what a port would do, without one. */
 export function detach<M>(message: M, moved: TransferList = []): M {
-  if (ArrayBuffer.isView(message) && moved.length === 0) return message;
+  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && moved.length === 0) return message;
   return structuredClone(message, { transfer: [...moved] as never });
 }
 

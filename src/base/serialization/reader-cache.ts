@@ -55,21 +55,28 @@ export class Shape {
 /** What the readers of a pool or of a worker keep from one message to the next. It is bounded, and changes no value. */
 export class ReaderCache {
   private readonly shapes = new Map<string, Shape>();
+  private last: Shape | undefined;
   private readonly compile: CompileRecord | undefined;
 
   constructor(compile?: CompileRecord) {
     this.compile = compile;
   }
 
-  shapeOf(keys: readonly string[]): Shape {
+  /** Returns the shape of the `count` keys in `stack`. Single calls ask for the same one in every message. */
+  shapeOf(stack: readonly unknown[], from: number, count: number): Shape {
+    let shape = this.last?.keys.length === count ? this.last : undefined;
+    for (let at = 0; shape && at < count; at++) if (shape.keys[at] !== stack[from + at]) shape = undefined;
+    shape ??= this.lookUp(stack.slice(from, from + count) as string[]);
+    // The prototype may have got a setter since.
+    shape.isInherited ||= shape.keys.some(isInherited);
+    return shape;
+  }
+
+  private lookUp(keys: readonly string[]): Shape {
     const { shapes } = this;
     const name = JSON.stringify(keys);
-    const known = shapes.get(name);
-    if (known) {
-      // The prototype may have got a setter since.
-      known.isInherited ||= known.keys.some(isInherited);
-      return known;
-    }
+    this.last = shapes.get(name);
+    if (this.last) return this.last;
     const shape = new Shape(keys, this.compile);
     if (shapes.size === MAX_SHAPES) shapes.clear();
     if (name.length <= MAX_KEYS_LENGTH) shapes.set(name, shape);

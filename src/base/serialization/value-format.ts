@@ -6,7 +6,13 @@ import type { CloneCheck } from './clone-warning.js';
  */
 export type Packed = Uint8Array | [bytes: Uint8Array | string, ...natives: unknown[]];
 
-export const isPacked = (message: unknown): message is Packed => ArrayBuffer.isView(message) || Array.isArray(message);
+/** A port clones a short string in half the time of a typed array, so short messages have one character per byte. */
+export type PackedMessage = Packed | string;
+
+export const MAX_STRING_MESSAGE = 2048;
+
+export const isPacked = (message: unknown): message is PackedMessage =>
+  typeof message === 'string' || ArrayBuffer.isView(message) || Array.isArray(message);
 
 /** What may travel to the other end. */
 export interface CloneRules {
@@ -81,7 +87,7 @@ interface BufferClass {
 }
 
 export type NodeBytes = ArrayBufferView & {
-  write(text: string, at: number, limit: number | 'utf16le'): number;
+  write(text: string, at: number, limit: number | 'latin1' | 'utf16le'): number;
   toString(encoding: 'latin1' | 'utf16le', from: number, to: number): string;
 };
 

@@ -10,6 +10,14 @@ const WINDOW = 512;
 const CONSTANTS = [undefined, null, false, true];
 const ENDS_EARLY = 'the message ends too early';
 
+function createScratch() {
+  const bytes = new Uint8Array(format.MAX_STRING_MESSAGE);
+  return { bytes, view: new DataView(bytes.buffer), buffer: format.NodeBuffer?.from(bytes.buffer, 0, bytes.length) };
+}
+
+/** All readers decode string messages into this memory, so each must be read to its end before the next is opened. */
+let scratch: ReturnType<typeof createScratch> | undefined;
+
 /**
  * Reads what a `ValueWriter` has written. It throws if the bytes are anything else.
  *
@@ -17,6 +25,7 @@ const ENDS_EARLY = 'the message ends too early';
  */
 export class ValueReader {
   private at = 0;
+  private end = 0;
   private bytes!: Uint8Array;
   private view!: DataView;
   private buffer: format.NodeBytes | undefined;
@@ -35,7 +44,7 @@ export class ValueReader {
   private seenCount = 0;
   private deferred: [tag: number, container: object][] | undefined;
 
-  constructor(message: format.Packed, cache?: ReaderCache) {
+  constructor(message: format.PackedMessage, cache?: ReaderCache) {
     this.cache = cache;
     this.extend(message);
   }
@@ -51,17 +60,28 @@ export class ValueReader {
   }
 
   get isAtEnd(): boolean {
-    return this.at >= this.bytes.length;
+    return this.at >= this.end;
   }
 
   /** Goes on in a message that begins with the one before. */
-  extend(message: format.Packed): void {
-    const first = Array.isArray(message) ? message[0] : message;
-    const bytes = typeof first === 'string' ? (format.NodeBuffer?.from(first, 'latin1') as Uint8Array) : first;
-    this.bytes = bytes;
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.buffer = undefined;
+  extend(message: format.PackedMessage): void {
+    const content = Array.isArray(message) ? message[0] : message;
     if (Array.isArray(message)) this.natives = message;
+    this.end = content.length;
+    if (typeof content !== 'string') {
+      this.bytes = content;
+      this.view = new DataView(content.buffer, content.byteOffset, content.length);
+      this.buffer = undefined;
+      return;
+    }
+    scratch ??= createScratch();
+    this.bytes = scratch.bytes;
+    this.view = scratch.view;
+    this.buffer = scratch.buffer;
+    this.window = content;
+    this.windowFrom = 0;
+    if (this.buffer) this.buffer.write(content, 0, 'latin1');
+    else for (let at = 0; at < content.length; at++) this.bytes[at] = content.charCodeAt(at);
   }
 
   read(): unknown {
@@ -93,7 +113,7 @@ export class ValueReader {
   private skip(count: number): number {
     const { at } = this;
     this.at = at + count;
-    if (this.at > this.bytes.length) throw new RangeError(ENDS_EARLY);
+    if (this.at > this.end) throw new RangeError(ENDS_EARLY);
     return at;
   }
 
@@ -292,8 +312,8 @@ export class ValueReader {
   private newShape(top: number): Shape {
     const count = this.size();
     this.values(top, count, 0);
-    const keys = this.stack.slice(top, top + count) as string[];
-    const shape = this.cache?.shapeOf(keys) ?? new Shape(keys);
+    const shape =
+      this.cache?.shapeOf(this.stack, top, count) ?? new Shape(this.stack.slice(top, top + count) as string[]);
     this.shapes.push(shape);
     return shape;
   }

@@ -30,7 +30,7 @@ export class ValueWriter extends ByteWriter {
   private readonly shapes = new ShapeTable();
   /** What the reader has in its slots. It may have more. */
   private texts: (string | undefined)[] | undefined;
-  /** The keys of the value before, if that was a flat record, and their number in `shapes`. */
+  /** The keys of the value before, if that was a flat record, and their number in `shapes` (0 in a new message). */
   private lastKeys: readonly string[] | undefined;
   private lastShape = 0;
   /** Buffers among the natives. */
@@ -69,12 +69,15 @@ export class ValueWriter extends ByteWriter {
   write(value: unknown, moved?: TransferList, checkClones?: boolean): void {
     if (typeof value !== 'object' || value === null) return this.value(value, 0);
     const { length, lastKeys } = this;
+    const natives = this.natives.length;
     try {
       if (lastKeys && !moved && this.flatRecord(value as Record<string, unknown>, lastKeys)) return;
     } catch {
       // A getter threw, and will again.
     }
     if (this.length > length) this.texts = undefined;
+    // A very long key is a native.
+    if (this.natives.length > natives) this.natives.length = natives;
     this.length = length;
     this.anyObject(value, moved, checkClones ?? this.rules.checkClones);
   }
@@ -85,6 +88,7 @@ export class ValueWriter extends ByteWriter {
     let count = 0;
     this.byte(format.RECORD);
     this.size(this.lastShape);
+    if (this.lastShape === 0) this.list(keys, 0);
     for (const key in record) {
       // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, but not that of Object.hasOwn
       if (key !== keys[count++] || !Object.prototype.hasOwnProperty.call(record, key)) return false;
@@ -95,7 +99,10 @@ export class ValueWriter extends ByteWriter {
       else if (value === null || value === undefined) this.byte(value === null ? format.NULL : format.UNDEFINED);
       else return false;
     }
-    return count === keys.length;
+    if (count !== keys.length) return false;
+    // `shapes` only counts these keys. At worst, a later record has them written once more.
+    this.lastShape ||= ++this.shapes.count;
+    return true;
   }
 
   private anyObject(value: object, moved: TransferList | undefined, checkClones: CloneCheck | undefined): void {
@@ -145,10 +152,19 @@ export class ValueWriter extends ByteWriter {
     return message;
   }
 
+  /** Like `take`, in the form that is cheapest to post. */
+  takeMessage(): format.PackedMessage {
+    const text = this.natives.length > 0 || this.rules.remote ? undefined : this.toText();
+    if (text === undefined) return this.take();
+    this.reset();
+    return text;
+  }
+
   override reset(): void {
     super.reset();
     this.shapes.reset(0);
-    this.lastKeys = this.texts = this.attached = undefined;
+    this.lastShape = 0;
+    this.texts = this.attached = undefined;
     if (this.natives.length > 0) this.natives = [];
   }
 

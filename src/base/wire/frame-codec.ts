@@ -37,7 +37,7 @@ export function packDown(frame: DownFrame, writer: ValueWriter, moved?: Transfer
     writer.reset();
     throw error;
   }
-  return writer.take();
+  return writer.takeMessage();
 }
 
 /** Returns the size of a message of tasks, or 0 for any other. Call it before the message's buffers are transferred. */

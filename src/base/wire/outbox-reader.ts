@@ -1,6 +1,6 @@
 import type { LeaseId } from '../contract/task.js';
 import type { ReaderCache } from '../serialization/reader-cache.js';
-import type { Packed } from '../serialization/value-format.js';
+import type { PackedMessage } from '../serialization/value-format.js';
 import { ValueReader } from '../serialization/value-reader.js';
 import { ProgressSlotReader } from './progress-slot.js';
 import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from './shared-memory.js';
@@ -47,7 +47,7 @@ export class AnswerReader {
    * @param hasMore - another message follows at once. Their entries are then returned together: a result with a large
    * buffer travels alone, but the pool need not plan after each.
    */
-  receive(message: Packed, hasMore = false): UpFrame[] {
+  receive(message: PackedMessage, hasMore = false): UpFrame[] {
     const reader = this.readerOf(message);
     this.ahead = undefined;
     this.messages++;
@@ -77,7 +77,7 @@ export class AnswerReader {
     return this.readFrames(this.ahead);
   }
 
-  private readerOf(message: Packed): ValueReader {
+  private readerOf(message: PackedMessage): ValueReader {
     this.ahead?.extend(message);
     return this.ahead ?? new ValueReader(message, this.cache);
   }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Packed } from '../../../src/base/serialization/value-format.js';
+import type { PackedMessage } from '../../../src/base/serialization/value-format.js';
 import { decodeError } from '../../../src/base/wire/decode-error.js';
 import type { WorkerInit } from '../../../src/base/wire/handshake.js';
 import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
@@ -13,11 +13,11 @@ import { runs } from '../../support/property-runs.js';
 class Line {
   now = 0;
   readonly frames: UpFrame[] = [];
-  readonly underWay: Packed[] = [];
+  readonly underWay: PackedMessage[] = [];
   readonly shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
   readonly outbox = new Outbox(
     {} as WorkerInit,
-    { post: (message) => this.underWay.push(message as Packed), now: () => this.now, memory: () => undefined },
+    { post: (message) => this.underWay.push(message as PackedMessage), now: () => this.now, memory: () => undefined },
     this.shared,
   );
   private readonly reader = new AnswerReader();

@@ -6,7 +6,7 @@ import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
 import { detach, snapshot } from '../../../base/serialization/pack-values.js';
-import { isPacked, type Packed } from '../../../base/serialization/value-format.js';
+import { isPacked, type PackedMessage } from '../../../base/serialization/value-format.js';
 import { ValueWriter } from '../../../base/serialization/value-writer.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import { packDown, serializedBytes, unpackDown } from '../../../base/wire/frame-codec.js';
@@ -177,7 +177,7 @@ class InlineLink implements Link {
     return this.dead ? this.runningAtEnd : runningLeases(this.block);
   }
 
-  private post(message: UpFrame | Packed, transfer: TransferList | undefined): void {
+  private post(message: UpFrame | PackedMessage, transfer: TransferList | undefined): void {
     for (const frame of this.framesOf(detach(message, transfer))) {
       const { crash, times, ms } = this.up.next();
       if (crash) return this.crash(frame);
@@ -185,7 +185,7 @@ class InlineLink implements Link {
     }
   }
 
-  private framesOf(message: UpFrame | Packed): UpFrame[] {
+  private framesOf(message: UpFrame | PackedMessage): UpFrame[] {
     if (isPacked(message)) return this.answers.receive(message);
     return [message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : message];
   }
