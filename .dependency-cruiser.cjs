@@ -64,7 +64,7 @@ module.exports = {
     }),
     forbid(
       'threads-js-is-wrapped',
-      outside('^src/threads\\.ts$', folders('platform/(browser|node/threads-js)', 'addons/threads')),
+      outside('^src/threads\\.ts$', folders('platform/(browser|node/require-threads)', 'addons/threads')),
       {
         path: 'node_modules/threads/',
       },

@@ -58,9 +58,8 @@ const REPORT_PAGE = {
   output: { dir: 'dist/report', format: 'iife', minify: true, comments: false },
 };
 
-/** The files that require threads.js must remain CommonJS. Each is copied beside the ES module that imports it. */
-const REQUIRE_THREADS = './threads-js/require-threads.cjs';
-const REQUIRE_THREADS_WORKER = './threads-js/require-threads-worker.cjs';
+/** The files that require threads.js must remain CommonJS. They are copied beside the ES modules that import them. */
+const REQUIRE_THREADS = /^\.\/require-threads\//;
 
 const PACKAGE = [
   // Node, Bun, Deno, and tools that bundle for them. It is one build, so what one entry point makes is known to the others.
@@ -84,7 +83,7 @@ const PACKAGE = [
   {
     ...NODE,
     input: sources(['worker']),
-    external: [...PACKAGES, './process/pool-pipe.js', REQUIRE_THREADS_WORKER],
+    external: [...PACKAGES, './process/pool-pipe.js', REQUIRE_THREADS],
     makeAbsoluteExternalsRelative: false,
     output: ESM,
   },
@@ -132,10 +131,6 @@ const PACKAGE = [
 rmSync('dist', { recursive: true, force: true });
 await build(REPORT_PAGE);
 await Promise.all(PACKAGE.map((each) => build(each)));
-for (const [file, folder] of [
-  [REQUIRE_THREADS, 'dist/node/chunks'],
-  [REQUIRE_THREADS_WORKER, 'dist/node'],
-]) {
-  // Without the declaration, TypeScript would follow the file to the types of threads.js, which include the DOM.
-  for (const name of [file, file.replace('.cjs', '.d.cts')]) cpSync(`src/platform/node/${name}`, `${folder}/${name}`);
+for (const folder of ['dist/node', 'dist/node/chunks']) {
+  cpSync('src/platform/node/require-threads', `${folder}/require-threads`, { recursive: true });
 }

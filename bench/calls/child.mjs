@@ -20,8 +20,19 @@ async function startPool() {
     await pool.ready;
     return pool;
   }
+  if (poolName === 'threads.js') return spawnThreads();
   const { default: Pool } = await import(poolName);
   return new Pool({ filename: new URL('./increment.mjs', import.meta.url).href, minThreads: SIZE, maxThreads: SIZE });
+}
+
+/** Bare calls of threads.js in turns, without a queue or fault handling. */
+async function spawnThreads() {
+  const { spawn, Worker } = await import('threads');
+  // threads.js adds a listener for each pending call.
+  const start = () => spawn(new Worker('./threads.worker.mjs').setMaxListeners(0));
+  const threads = await Promise.all(Array.from({ length: SIZE }, start));
+  let calls = 0;
+  return { run: (task) => threads[calls++ % SIZE](task) };
 }
 
 async function caller(pool) {

@@ -1,4 +1,8 @@
-const contestants = ['rearguard', 'piscina', 'tinypool'].map((name) => ({ name, label: name, pool: name }));
+const contestants = ['rearguard', 'piscina', 'tinypool', 'threads.js'].map((name) => ({
+  name,
+  label: name,
+  pool: name,
+}));
 
 export const LOADS = [
   { name: 'serial', title: 'one call at a time', callers: 1, callsPerCaller: 5000, contestants },

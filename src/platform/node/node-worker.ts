@@ -20,13 +20,13 @@ import { type Envelope, EXPOSED } from '../thread-notices.js';
 import { exposeThread } from '../threads-js/expose-thread.js';
 import type { ThreadsWorker } from '../threads-js/threads-api.js';
 import { afterMessages } from './after-messages.js';
+import { loadIsolated } from './load-isolated.js';
 import { currentLoader } from './loader/loader-mark.js';
 import { removeThreadsJsListeners } from './loader/threads-js-listeners.js';
 import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
 import { workerProcess } from './process/pipe-descriptors.js';
 import { warnOnce } from './process-warnings.js';
-import { loadIsolated } from './threads-js/load-isolated.js';
-import requireThreadsWorker from './threads-js/require-threads-worker.cjs';
+import requireThreadsWorker from './require-threads/worker.js';
 
 /** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
 export const mayBePoolThread = (): boolean =>

@@ -12,15 +12,15 @@ import { compiledFile } from './compiled-file.js';
 import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
+import { loadIsolated } from './load-isolated.js';
 import { isOwnFile, loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
 import { FILE } from './loader/loader-mark.js';
 import { writeOutput } from './logs/inherited-output.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
+import requireThreads from './require-threads/main.js';
 import { refuseEndlessNesting } from './start/endless-nesting.js';
 import { newThread } from './start/new-thread.js';
-import { loadIsolated } from './threads-js/load-isolated.js';
-import requireThreads from './threads-js/require-threads.cjs';
 
 let threads: Threads | undefined;
 

@@ -1,9 +1,7 @@
+import { queueMicrotask } from '../../base/interop/real-timers.js';
 import type { ThreadsJsMessage } from '../../base/interop/threads-js-messages.js';
 import type { TransferPort } from '../post-with-transfer.js';
 import { bypassSerializers, type Payload, type ThreadsWorker } from './threads-api.js';
-
-// Read at load, because a solver may install fake timers.
-const { queueMicrotask } = globalThis;
 
 /**
  * Connects this thread to `spawnThread`, with `expose` of threads.js.

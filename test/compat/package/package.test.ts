@@ -109,7 +109,7 @@ describe('the package', () => {
       /^dist\/(node|browser)\/.*\.js$/,
       /^dist\/commonjs\/.*\.cjs$/,
       /^dist\/types\/.*\.d\.c?ts$/,
-      /^dist\/node\/.*\/require-threads(-worker)?\.(cjs|d\.cts)$/,
+      /^dist\/node\/(chunks\/)?require-threads\//,
       /^worker\/package\.json$/,
     ];
     expect(packed.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);

@@ -1,5 +1,6 @@
 import { loadBridge } from '#inline';
 import { copyLargeBuffers, loadThreads, paceMessages, startThread } from '#platform';
+import { clearTimeout, setTimeout } from '../../../base/interop/real-timers.js';
 import {
   errorOf,
   isExposeMessage,
