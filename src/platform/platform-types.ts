@@ -91,12 +91,12 @@ export interface LingeringThreads {
    *
    * @param pool - `changed` is called when a thread that was let go has ended.
    * @param crew - while it is stopping, no worker is replaced, and any number may linger.
-   * @param heldKeys - returns how many tasks of a worker keep their keys until it has ended. Such a worker is waited for.
+   * @param holdsKeys - returns how many tasks of a worker keep their keys until it has ended. Such a worker is waited for.
    */
   connect(
     pool: { changed(): void },
     crew: { readonly isStopping: boolean },
-    heldKeys: (worker: WorkerId) => number | undefined,
+    holdsKeys: (worker: WorkerId) => boolean,
   ): void;
   endingOf(worker: WorkerId): ThreadEnding;
 }

@@ -1,5 +1,5 @@
-// `pool.run()`: single tasks with a promise each. This is a hot path, so a call without options allocates only its
-// promise and one record.
+// `pool.run()`: single tasks with a promise each. This is a hot path, so a call involves no Observable.
+
 import { type Observable, type SchedulerLike, startWith, takeWhile, tap } from 'rxjs';
 import { captureContext } from '#platform';
 import type { FailedAttempt } from '../base/contract/outcome.js';
@@ -17,10 +17,11 @@ import { type Caller, rejectCaller } from './caller-stack.js';
 import type { CheckedPoolOptions, CheckedTaskOptions } from './options/check-options.js';
 import { keyRulesOf } from './options/key-option-rules.js';
 import { ReuseWatch } from './reused-task-warning.js';
+import type { OpenStreams } from './streams/open-streams.js';
 import type { Ending } from './streams/stream.js';
 
 /** The stream of calls without a solver name or a key. */
-const RUN_FEED: StreamId = 0;
+const DEFAULT_STREAM: StreamId = 0;
 
 const DEFAULT_MAX_ATTEMPTS = 3;
 /** Cancelled calls are rejected in chunks of this size, so that their handlers do not block the event loop. */
@@ -32,15 +33,14 @@ interface Call extends Caller {
   readonly inContext: (<R>(work: () => R) => R) | undefined;
 }
 
-interface PoolParts {
+interface CallPool {
   readonly options: CheckedPoolOptions;
   readonly clock: SchedulerLike;
   readonly dispatcher: Dispatcher;
+  readonly streams: OpenStreams;
   readonly observers: ObserverHub;
   readonly changed$: Observable<void>;
   changed(): void;
-  slots(): number;
-  newStreamId(): StreamId;
   rejection(): Ending;
   checkSolver(solver: string | undefined): Ending;
 }
@@ -58,14 +58,14 @@ export class Calls {
   /** Number of waiters that were released in this turn and have not made their call yet. */
   private reserved = 0;
   private readonly maxQueue: number;
-  private readonly pool: PoolParts;
+  private readonly pool: CallPool;
 
-  constructor(pool: PoolParts) {
+  constructor(pool: CallPool) {
     this.pool = pool;
     this.maxQueue = asGiven(pool.options).maxQueue ?? Infinity;
   }
 
-  get streams(): { readonly id: StreamId; readonly solver: string | undefined }[] {
+  private get streams(): CallStream[] {
     return [...this.plain.values(), ...this.keyed.values()];
   }
 
@@ -95,8 +95,20 @@ export class Calls {
   }
 
   cancel(reason: unknown): void {
-    const { dispatcher } = this.pool;
-    for (const { id } of this.streams) dispatcher.cancel(id, reason);
+    for (const { id } of this.streams) this.pool.dispatcher.cancel(id, reason);
+  }
+
+  /** Rejects the calls that wait for a worker. */
+  cancelWaiting(reason: unknown): void {
+    for (const { id } of this.streams) this.pool.dispatcher.cancelQueued(id, reason);
+  }
+
+  /** Rejects the calls of solvers that the workers have turned out to lack. */
+  checkSolvers(): void {
+    for (const { id, solver } of this.streams) {
+      const rejection = this.pool.checkSolver(solver);
+      if (rejection) this.pool.dispatcher.cancel(id, rejection.error);
+    }
   }
 
   /** Resolves when `maxQueue` allows another call. Waiters are released in order. */
@@ -117,7 +129,7 @@ export class Calls {
   private releaseWaiters(): void {
     const { pool } = this;
     // A closed pool releases everyone, and then rejects their calls.
-    const free = pool.rejection() ? Infinity : pool.slots() + this.maxQueue - this.pending - this.reserved;
+    const free = pool.rejection() ? Infinity : pool.dispatcher.slots + this.maxQueue - this.pending - this.reserved;
     if (free <= 0) return;
     // A reservation expires after this turn, because the waiter may never make its call.
     if (this.reserved === 0 && free !== Infinity) {
@@ -133,7 +145,7 @@ export class Calls {
 
   private checkCapacity(): Ending {
     const { pending, maxQueue } = this;
-    const slots = this.pool.slots();
+    const { slots } = this.pool.dispatcher;
     if (pending < slots + maxQueue) return undefined;
     const message = `the pool is full: ${pending} calls are unsettled (up to ${slots} run, maxQueue is ${maxQueue}): await pool.room before the call, or raise maxQueue`;
     return { error: new QueueFullError(maxQueue, message) };
@@ -153,18 +165,17 @@ class CallStream implements StreamHandlers {
   /** Calls that share a signal are cancelled together. Otherwise, cancelling one could start the next. */
   private readonly bySignal = new Map<AbortSignal, { readonly indices: Set<number>; removeListener(): void }>();
   private readonly reuse: ReuseWatch | undefined;
-  private readonly pool: PoolParts;
+  private readonly pool: CallPool;
   private readonly owner: Calls;
 
-  constructor(pool: PoolParts, owner: Calls, solver: string | undefined, isKeyed: boolean) {
+  constructor(pool: CallPool, owner: Calls, solver: string | undefined, isKeyed: boolean) {
     const { options, dispatcher } = pool;
-    const reuse = options.checkClones ? new ReuseWatch() : undefined;
     const keyRules = isKeyed ? keyRulesOf(options) : undefined;
-    this.id = solver === undefined && !isKeyed ? RUN_FEED : pool.newStreamId();
+    this.id = solver === undefined && !isKeyed ? DEFAULT_STREAM : pool.streams.newId();
     this.pool = pool;
     this.owner = owner;
     this.solver = solver;
-    this.reuse = reuse;
+    this.reuse = options.checkClones ? new ReuseWatch() : undefined;
     dispatcher.open(
       {
         id: this.id,
@@ -266,7 +277,7 @@ class CallStream implements StreamHandlers {
     if (call) rejectCaller(call, error);
   }
 
-  /** Removes and returns the call of a task. A child task has none. */
+  /** Removes and returns the call of a task. Returns undefined if it has already settled. */
   private take({ index }: Task): Call | undefined {
     const call = this.calls.get(index);
     if (!call) return undefined;

@@ -13,6 +13,7 @@ import {
 } from '#platform';
 import { argumentsOf } from '../base/interop/foreign-solver.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
+import type { CloneRules } from '../base/serialization/value-format.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../platform/default-timeouts.js';
@@ -24,15 +25,20 @@ import { threadLinks } from '../workers/link/thread/thread-link.js';
 import { Supervisor, type SupervisorConfig } from '../workers/supervisor.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 
+export const cloneRulesOf = ({ checkClones, isolation }: CheckedPoolOptions): CloneRules => ({
+  checkClones,
+  remote: isolation === 'process' ? 'another process' : undefined,
+});
+
 /**
  * Returns the function that starts the workers of a pool. Each pool needs its own.
  *
  * @throws OptionError: `setupData` cannot be cloned, so no worker could receive it.
  */
 export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
-  const { concurrency, startTimeout, recycle, checkClones, spread, serializer } = options;
+  const { concurrency, startTimeout, recycle, spread, serializer } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
-  const rules = { checkClones, remote: options.isolation === 'process' ? ('another process' as const) : undefined };
+  const rules = cloneRulesOf(options);
   const sample = sampleOf(serializer, 'pool');
   const setupData = cloneOption('setupData', options.setupData, rules, serializer);
   const linkConfig = { concurrency, setupData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };

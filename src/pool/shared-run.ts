@@ -27,12 +27,11 @@ import type { EarlyEnd } from '../quorum/early-end.js';
 import type { Consumer, InContext } from '../results/result-sink.js';
 import { clockOf, openLinks } from './open-workers.js';
 import type { CheckedWorkerPoolOptions, Limit } from './options/check-options.js';
-import type { PoolEngine } from './pool-engine.js';
+import { PoolEngine } from './pool-engine.js';
 import type { WaitingTasks } from './shutdown.js';
 import { INITIAL_STATUS, statusStream, withText } from './status.js';
 import type { StreamDefinition } from './streams/definition.js';
 import type { Ending } from './streams/stream.js';
-import { createPool } from './topology.js';
 
 /**
  * The runs behind `workerPool`. A run is a pool with a single stream. The first subscriber starts it, the last one to
@@ -85,7 +84,7 @@ export class SharedRun {
   /** Observes the current run and all later ones, until the returned function is called. */
   observe(observer: Observer): () => void {
     const observe = (pool: PoolEngine) =>
-      new Observable(() => pool.observe(observer)).pipe(takeUntil(pool.shutdown.stopped$));
+      new Observable(() => pool.parts.observers.add(observer)).pipe(takeUntil(pool.shutdown.stopped$));
     const subscription = this.pool$.pipe(mergeMap((pool) => (pool ? observe(pool) : EMPTY))).subscribe();
     return () => subscription.unsubscribe();
   }
@@ -124,13 +123,14 @@ export class SharedRun {
 
   private start(run: Subscriber<RunOutput>): TeardownLogic {
     const { options, active$ } = this;
+    // This may throw, so it comes before the run counts as active.
     const links = openLinks(options.worker, options);
     const output = new RunOutput();
     const opened$ = new AsyncSubject<PoolEngine>();
     active$.next([...active$.value, opened$]);
     run.next(output);
 
-    const pool = createPool(options, links, clockOf(options.worker), true);
+    const pool = new PoolEngine({ options, links, clock: clockOf(options.worker), isOneOff: true });
     const { shutdown } = pool;
     if (this.paused$.value) pool.setPaused(true);
     this.pool$.next(pool);
@@ -150,7 +150,7 @@ export class SharedRun {
         if (ending) run.error(ending.error);
         else run.complete();
       });
-    const stream = pool.streams.open(this.definition, {
+    const stream = pool.parts.streams.open(this.definition, {
       wanted: 'values',
       consumer: output,
       inContext: captureContext(),

@@ -3,27 +3,21 @@ import {
   BehaviorSubject,
   distinctUntilChanged,
   EMPTY,
-  first,
   map,
   type Observable,
-  type SchedulerLike,
   startWith,
   switchMap,
   take,
   timer,
 } from 'rxjs';
 import { warn } from '#platform';
-import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
+import type { Phase } from '../base/contract/pool-status.js';
 import { PoolClosedError, TeardownError } from '../base/errors/error-classes.js';
 import { encodeError } from '../base/wire/encode-error.js';
-import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { LONGEST_MS } from '../platform/option-rules.js';
 import type { EarlyEnd } from '../quorum/early-end.js';
-import type { QuorumSummary } from '../quorum/members.js';
-import { termination } from '../quorum/termination.js';
-import type { Supervisor } from '../workers/supervisor.js';
-import type { Calls } from './calls.js';
-import type { OpenStreams } from './streams/open-streams.js';
+import type { PoolParts } from './pool-types.js';
+import { countTasks } from './status.js';
 import type { Ending } from './streams/stream.js';
 
 /** What a graceful shutdown does with tasks that have not started. */
@@ -45,17 +39,6 @@ interface ShutdownState {
   readonly teardownError: Ending;
 }
 
-interface PoolParts {
-  readonly workers: Supervisor;
-  readonly dispatcher: Dispatcher;
-  readonly streams: OpenStreams;
-  readonly calls: Calls;
-  readonly quorum$: Observable<QuorumSummary>;
-  readonly changed$: Observable<void>;
-  changed(): void;
-  status(): PoolStatus;
-}
-
 /** Waits that `stopTimeout` limits get this much longer to end, so that they do not count as a stall. */
 const STALL_MARGIN_MS = 500;
 const MAX_LISTED_STREAMS = 5;
@@ -72,23 +55,23 @@ export class Shutdown {
     teardownError: undefined,
   });
   readonly phase$: Observable<Phase> = this.state$.pipe(map(phaseOf), distinctUntilChanged());
-  /** The latest value of `state$`, which is read for every call. */
+  /** The latest value of `state$`. A plain field, because every call reads it. */
   state: ShutdownState = this.state$.value;
   private readonly pool: PoolParts;
 
-  constructor(pool: PoolParts, stopTimeout: number, clock: SchedulerLike) {
+  constructor(pool: PoolParts) {
     this.pool = pool;
-    const limit = Math.min(stopTimeout + STALL_MARGIN_MS, LONGEST_MS);
+    const limit = Math.min(pool.options.stopTimeout + STALL_MARGIN_MS, LONGEST_MS);
     const stalled$ = pool.changed$.pipe(
       startWith(undefined),
-      switchMap(() => timer(limit, clock)),
+      switchMap(() => timer(limit, pool.clock)),
     );
     this.state$
       .pipe(
         switchMap(({ step, early, cancellation }) => (step === 'closing' && early && !cancellation ? stalled$ : EMPTY)),
         take(1),
       )
-      .subscribe(() => warn(stallWarning(limit, pool.status(), pool.streams.awaited)));
+      .subscribe(() => warn(stallWarning(limit, pool)));
   }
 
   get phase(): Phase {
@@ -156,19 +139,10 @@ export class Shutdown {
     const wasOpen = this.state.step === 'open';
     this.update({ step });
     if (!wasOpen) return;
-    const { streams, calls, workers, dispatcher, quorum$, changed$ } = this.pool;
+    const { streams, calls, completion$ } = this.pool;
     if (this.state.early) streams.drain(this.state.early);
     calls.endInput();
-    const progress$ = changed$.pipe(
-      startWith(undefined),
-      map(() => ({
-        quiet: dispatcher.isQuiet && !streams.isOpening,
-        drained: streams.size === 0 && calls.pending === 0,
-        abandoned: dispatcher.hasAbandoned,
-      })),
-    );
-    progress$.pipe(first(({ quiet }) => quiet)).subscribe(() => workers.stopReplacing());
-    termination(quorum$, progress$).subscribe((verdict) => (verdict === 'stop' ? workers.stop() : this.complete()));
+    completion$.subscribe({ complete: () => this.complete() });
   }
 
   private complete(): void {
@@ -191,9 +165,11 @@ function phaseOf({ step, failure, teardownError }: ShutdownState): Phase {
   return step === 'open' ? 'running' : 'draining';
 }
 
-/** Describes what a closing pool waits for. `ofStreams` is what its streams wait for, apart from their tasks. */
-function stallWarning(ms: number, { inFlight, waitingRetry, workers }: PoolStatus, ofStreams: string[]): string {
-  const starting = workers.filter(({ state }) => state === 'starting').length;
+/** Describes what a closing pool waits for. */
+function stallWarning(ms: number, { dispatcher, workers, streams }: PoolParts): string {
+  const { inFlight, waitingRetry } = countTasks(dispatcher);
+  const ofStreams = streams.awaited;
+  const starting = workers.status().filter(({ state }) => state === 'starting').length;
   const awaited = [
     ...ofStreams.slice(0, MAX_LISTED_STREAMS),
     ofStreams.length > MAX_LISTED_STREAMS && `${ofStreams.length - MAX_LISTED_STREAMS} more streams`,

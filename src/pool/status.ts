@@ -11,12 +11,12 @@ import {
   switchMap,
 } from 'rxjs';
 import type { Phase, PoolStatus, SolverStatus } from '../base/contract/pool-status.js';
-import type { StreamId } from '../base/contract/task.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import { type TaskStream, zeroCounters } from '../dispatch/task-stream.js';
+import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
 import { rxjsClock } from '../platform/clocks.js';
-import type { PlainStatus } from './metrics.js';
+import type { TaskDurations } from './metrics.js';
+import type { PoolParts } from './pool-types.js';
 
 const SAMPLE_MS = 100;
 
@@ -85,66 +85,57 @@ export const withText = (status: Omit<PoolStatus, 'toString'>): PoolStatus =>
     },
   });
 
-/** Adds up the counts of a pool's status. `totals` returns the number of tasks that was announced for a stream. */
-export function statusOf(
-  phase: Phase,
-  state: Dispatcher,
-  totals: (feed: StreamId) => number | undefined,
-  rest: Pick<PlainStatus, 'closing' | 'dropped' | 'lostWorkers' | 'lingering' | 'workers'>,
-): Omit<PlainStatus, 'queuedMs' | 'ranMs'> {
-  const sum = closedCounts(zeroCounters());
-  for (const counters of state.closedCounters.values()) addCounters(sum, counters);
-  let total: number | undefined = sum.pulled + sum.enqueued;
-  for (const feed of state.streams.values()) {
-    addFeed(sum, feed);
-    // Calls have no scheduler.
-    const isKnown = feed.phase !== 'open' || feed.config.kind === 'calls';
-    const expected = isKnown ? feed.counters.pulled : totals(feed.id);
-    total =
-      total === undefined || expected === undefined
-        ? undefined
-        : total + Math.max(expected, feed.counters.pulled) + feed.counters.enqueued;
-  }
-  return { phase, paused: state.isPaused, ...sum, total, ...rest };
-}
+type TaskCounts = Omit<SolverStatus, 'queuedMs' | 'ranMs'>;
 
-/** How many tasks are in each state. */
-export type TaskCounts = Record<Exclude<keyof SolverStatus, 'queuedMs' | 'ranMs'>, number>;
-
-/** Adds up the counts of each named solver. */
-export function countsBySolver(
-  { closedCounters, streams: feeds }: Dispatcher,
-  offered: readonly string[] | undefined,
-): Map<string, TaskCounts> {
-  const sums = new Map(
-    [...closedCounters].flatMap(([name, counters]) =>
-      name === undefined ? [] : [[name, closedCounts(counters)] as const],
-    ),
-  );
-  if (sums.size === 0) return sums;
-  for (const feed of feeds.values())
-    if (feed.config.solver !== undefined) addFeed(sums.get(feed.config.solver) as TaskCounts, feed);
-  // A name may have been used before it was known to be wrong.
-  for (const name of sums.keys()) if (offered && !offered.includes(name)) sums.delete(name);
-  return sums;
-}
-
-const closedCounts = (closedFeedCounts: TaskCounters): TaskCounts => ({
-  ...closedFeedCounts,
+const zeroCounts = (): Record<keyof TaskCounts, number> => ({
+  ...zeroCounters(),
   queued: 0,
   inFlight: 0,
   waitingRetry: 0,
 });
 
-function addCounters(sum: TaskCounts, counters: TaskCounters): void {
-  for (const name of Object.keys(counters) as (keyof TaskCounters)[]) sum[name] += counters[name];
+/** Counts the tasks in each state, over open and closed streams: those of one solver, or all. */
+export function countTasks({ closedCounters, streams }: Dispatcher, solver?: string): TaskCounts {
+  const sum = zeroCounts();
+  const add = (counters: TaskCounters): void => {
+    for (const name of Object.keys(counters) as (keyof TaskCounters)[]) sum[name] += counters[name];
+  };
+  for (const [name, counters] of closedCounters) if (solver === undefined || name === solver) add(counters);
+  for (const stream of streams.values()) {
+    if (solver !== undefined && stream.config.solver !== solver) continue;
+    add(stream.counters);
+    sum.queued += stream.queued;
+    sum.inFlight += stream.inFlight;
+    sum.waitingRetry += stream.waitingRetry;
+  }
+  return sum;
 }
 
-function addFeed(sum: TaskCounts, feed: Readonly<TaskStream>): void {
-  addCounters(sum, feed.counters);
-  sum.queued += feed.queued;
-  sum.inFlight += feed.inFlight;
-  sum.waitingRetry += feed.waitingRetry;
+/** Returns the number of tasks so far plus those still to come, or undefined if an open scheduler has no `total`. */
+export function expectedTotal(
+  { dispatcher, streams }: PoolParts,
+  { pulled, enqueued }: TaskCounts,
+): number | undefined {
+  let total = pulled + enqueued;
+  for (const { id, phase, config, counters } of dispatcher.streams.values()) {
+    if (phase !== 'open' || config.kind === 'calls') continue;
+    const announced = streams.total(id);
+    if (announced === undefined) return undefined;
+    total += Math.max(0, announced - counters.pulled);
+  }
+  return total;
+}
+
+/** Returns the status of each named solver that has been used. */
+export function solverStatuses(
+  { dispatcher, checkSolver }: PoolParts,
+  durations: TaskDurations,
+): Pick<PoolStatus, 'solvers'> {
+  const entries = [...dispatcher.closedCounters.keys()]
+    // A name may have been used before it was known to be wrong.
+    .filter((name): name is string => name !== undefined && !checkSolver(name))
+    .map((name) => [name, { ...countTasks(dispatcher, name), ...durations.of(name).read() }]);
+  return entries.length > 0 ? { solvers: Object.fromEntries(entries) } : {};
 }
 
 /** The status before anything has happened. */
@@ -152,15 +143,7 @@ export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
   phase: 'new',
   closing: false,
   paused: false,
-  pulled: 0,
-  enqueued: 0,
-  queued: 0,
-  inFlight: 0,
-  waitingRetry: 0,
-  done: 0,
-  failed: 0,
-  cancelled: 0,
-  retried: 0,
+  ...zeroCounts(),
   dropped: 0,
   lostWorkers: 0,
   lingering: 0,

@@ -1,48 +1,53 @@
-import type { SchedulerLike } from 'rxjs';
-import { captureContext, channels, warn } from '#platform';
+import { combineLatest, concat, defaultIfEmpty, defer, endWith, first, ignoreElements, startWith, tap } from 'rxjs';
 import { Dispatcher } from '../dispatch/dispatcher.js';
-import { ObserverHub } from '../dispatch/observer-hub.js';
-import { wallClock } from '../platform/clocks.js';
-import { Members } from '../quorum/members.js';
-import type { OpenLink } from '../workers/link/link.js';
+import { isIdle, isStopped } from '../quorum/members.js';
+import { Calls } from './calls.js';
 import { createSupervisor } from './open-workers.js';
-import type { CheckedPoolOptions } from './options/check-options.js';
-import { PoolEngine } from './pool-engine.js';
-import { engineSettings } from './stage-settings.js';
+import type { PoolContext, Topology } from './pool-types.js';
+import { OpenStreams } from './streams/open-streams.js';
 
 /**
- * Wires the stages of a pool, and starts its workers. `isOneOff`: the pool serves one run.
+ * The design of a pool. Tasks are pulled with backpressure into threads.js workers, the workers' states are combined
+ * with `combineLatest`, and the pool completes when all have stopped and the result buffers are empty.
  *
- *     scheduler ──► queue ──► dispatcher ◄══► crew ──► quorum ──► shutdown
- *         ▲                     │    │                               │
- *         └────── credits ──────┘    └──► results ──► you ◄── complete
- *
- * Each stream brings its own scheduler and results (`streams/definition.ts`) to `engine.streams`.
+ *                 ◄── demand ──              ── batches ──►
+ *     schedulers  ─── tasks ──►  dispatcher  ◄─ outcomes ──  workers
+ *                                    │                          │ state$
+ *                                    ▼                          ▼
+ *     subscriber  ◄─ results ──  result buffer            combineLatest
+ *          ▲                         │ empty                    │ all stopped
+ *          └─────── complete ────────┴──────────────────────────┘
  */
-export function createPool(
-  options: CheckedPoolOptions,
-  open: OpenLink,
-  clock: SchedulerLike = wallClock,
-  isOneOff = false,
-): PoolEngine {
-  const observers = new ObserverHub();
-  if (channels) observers.add(channels(options.name, captureContext()));
-  const settings = engineSettings(options, clock);
-  return new PoolEngine(settings, (engine) => {
-    // Quorum: the states of all schedulers and workers. The shutdown of the engine asks it whether the pool is over.
-    const membership = new Members();
-    // Crew: its answers and losses go to the dispatcher, and its states to the quorum (`worker-events.ts`).
-    const crew = createSupervisor(options, open, clock, isOneOff);
-    // Dispatch: pulls tasks from the schedulers, hands them to the crew, and gives their outcomes to the results.
-    const dispatcher = new Dispatcher({
-      options,
-      clock,
-      observers,
-      workers: crew,
-      changed: () => engine.changed(),
-    });
-    open.logs?.connect(engine.logs$, observers);
-    open.lingering?.connect(engine, crew, (worker) => (dispatcher.holdsKeys(worker) ? 1 : 0));
-    return { membership, crew, dispatcher, observers, lingering: open.lingering, warn };
-  });
+export function createTopology(pool: PoolContext): Topology {
+  // The supervisor spawns the workers and replaces lost ones. The dispatcher requests only as many tasks as it has room
+  // for, and sends them to the workers. Tasks come from streams (a scheduler and a result buffer each) and from `run()`.
+  const workers = createSupervisor(pool.options, pool.links, pool.clock, pool.isOneOff);
+  const dispatcher = new Dispatcher({ ...pool, workers });
+  const streams = new OpenStreams({ ...pool, dispatcher });
+  const calls = new Calls({ ...pool, dispatcher, streams });
+
+  // A worker whose start is cancelled completes without a final state, and a pool may have no workers at all.
+  const states$ = defer(() =>
+    combineLatest(workers.all.map(({ state$ }) => state$.pipe(endWith('stopped' as const)))),
+  ).pipe(defaultIfEmpty([]));
+  const changed$ = pool.changed$.pipe(startWith(undefined));
+
+  const completion$ = concat(
+    // 1. Every scheduler has ended and every task is settled. From here on, no worker joins.
+    changed$.pipe(
+      first(() => dispatcher.isQuiet && !streams.isOpening),
+      tap(() => workers.stopReplacing()),
+    ),
+    // 2. All workers are idle. One that is stuck in a cancelled task may never be, so the pool does not wait for that.
+    combineLatest([states$, changed$]).pipe(
+      first(([states]) => states.every(isIdle) || dispatcher.hasAbandoned),
+      tap(() => workers.stop()),
+    ),
+    // 3. All workers have run their teardown and stopped.
+    states$.pipe(first((states) => states.every(isStopped))),
+    // 4. All results are delivered. A stream stays open until its buffer is empty and its scheduler has stopped.
+    changed$.pipe(first(() => streams.size === 0 && calls.pending === 0)),
+  ).pipe(ignoreElements());
+
+  return { workers, dispatcher, streams, calls, completion$ };
 }

@@ -5,16 +5,14 @@ import {
   interval,
   map,
   merge,
-  type Observable,
   of,
-  type SchedulerLike,
   Subject,
   startWith,
   switchMap,
   take,
 } from 'rxjs';
 import type { Outage } from '../workers/circuit-breaker.js';
-import type { Supervisor } from '../workers/supervisor.js';
+import type { PoolParts } from './pool-types.js';
 import { noWorkersError } from './worker-events.js';
 
 /**
@@ -25,33 +23,18 @@ const REJECT_MS = 250;
 
 type Failure = { readonly error: unknown };
 
-export interface WaitingPool {
-  readonly workers: Supervisor;
-  readonly clock: SchedulerLike;
-  readonly outageTimeout: number;
-  /** Emits after each change of the pool. */
-  readonly changed$: Observable<void>;
-  changed(): void;
-  /** Why the pool accepts no more tasks, if it does not. */
-  rejection(): Failure | undefined;
-  /** Whether tasks are waiting for a worker. */
-  hasQueued(): boolean;
-  failCalls(error: unknown): void;
-  failStreams(error: unknown): void;
-}
-
 /** Settles `pool.ready`, and fails the calls and streams that are waiting while no worker can be started. */
 export class WaitingForWorkers {
   private pending: Promise<void> | undefined;
   private readonly timedOut$ = new Subject<Failure>();
-  private readonly pool: WaitingPool;
+  private readonly pool: PoolParts;
 
-  constructor(pool: WaitingPool) {
+  constructor(pool: PoolParts) {
     this.pool = pool;
     const { outage$ } = pool.workers.breaker;
     const isWaiting$ = pool.changed$.pipe(
       startWith(undefined),
-      map(() => this.isAwaited || pool.hasQueued()),
+      map(() => this.isAwaited || (pool.dispatcher.queued > 0 && !pool.dispatcher.isPaused)),
     );
     outage$
       .pipe(
@@ -94,10 +77,10 @@ export class WaitingForWorkers {
   private failWaiting({ loss, since }: Outage): void {
     const { pool } = this;
     const error = noWorkersError(loss);
-    if (pool.clock.now() - since >= pool.outageTimeout) {
+    if (pool.clock.now() - since >= pool.options.outageTimeout) {
       this.timedOut$.next({ error });
-      pool.failStreams(error);
+      if (!pool.dispatcher.isPaused) pool.streams.cancelWaiting(error);
     }
-    pool.failCalls(error);
+    pool.calls.cancelWaiting(error);
   }
 }

@@ -1,34 +1,19 @@
-import type { SolverOffer } from '../base/contract/solver.js';
 import { SpawnError } from '../base/errors/error-classes.js';
 import { decodeError } from '../base/wire/decode-error.js';
-import type { SerializerOffer } from '../base/wire/serializer-sample.js';
-import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { ObserverHub } from '../dispatch/observer-hub.js';
-import type { Members } from '../quorum/members.js';
 import type { Loss } from '../workers/link/link.js';
-import type { Supervisor } from '../workers/supervisor.js';
-
-interface PoolParts {
-  readonly workers: Supervisor;
-  readonly dispatcher: Dispatcher;
-  readonly members: Members;
-  readonly observers: ObserverHub;
-  /** Called with the solvers and the serializer of each worker, before it gets a task. */
-  offered(offer: SolverOffer | undefined, values: SerializerOffer): void;
-  /** Called when no task can ever run. */
-  fail(error: SpawnError): void;
-  teardownFailed(message: string, cause: unknown): void;
-  changed(): void;
-}
+import type { ReadyFrame } from '../workers/pool-worker.js';
+import type { PoolParts } from './pool-types.js';
+import type { Shutdown } from './shutdown.js';
 
 /** Starts the workers. Their states go to the quorum, and their frames and exits go to the dispatcher. */
-export function connectWorkers(pool: PoolParts): void {
+export function connectWorkers(pool: PoolParts, shutdown: Shutdown, checkWorker: (frame: ReadyFrame) => void): void {
   const { workers, dispatcher, members, observers } = pool;
 
   const reportLoss = (id: number, loss: Loss): void => {
-    if (loss.isPermanent) pool.fail(new SpawnError(loss.reason, { cause: loss.cause }));
+    if (loss.isPermanent) shutdown.fail(new SpawnError(loss.reason, { cause: loss.cause }));
     observers.workerLost(id, loss);
-    if (workers.isStopping) pool.teardownFailed(`worker ${id} ${loss.reason} before it had stopped`, loss.cause);
+    if (workers.isStopping)
+      shutdown.recordTeardownError(`worker ${id} ${loss.reason} before it had stopped`, loss.cause);
   };
 
   workers.events$.subscribe((event) => {
@@ -50,12 +35,12 @@ export function connectWorkers(pool: PoolParts): void {
         return pool.changed();
     }
   });
-  workers.breaker.fatal$.subscribe((loss) => pool.fail(noWorkersError(loss)));
+  workers.breaker.fatal$.subscribe((loss) => shutdown.fail(noWorkersError(loss)));
 
   workers.start((id, frame) => {
-    if (frame.type === 'ready') pool.offered(frame.offer, frame);
+    if (frame.type === 'ready') checkWorker(frame);
     else if (frame.type !== 'stopped') dispatcher.receive(id, frame);
-    else if (frame.error) pool.teardownFailed(`worker ${id} failed in teardown`, decodeError(frame.error));
+    else if (frame.error) shutdown.recordTeardownError(`worker ${id} failed in teardown`, decodeError(frame.error));
   });
 }
 

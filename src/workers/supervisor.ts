@@ -95,6 +95,10 @@ export class Supervisor {
     this.reconcile();
   }
 
+  get all(): PoolWorker[] {
+    return [...this.workers.values()];
+  }
+
   /** Number of workers that have not exited. */
   get size(): number {
     return this.all.filter(({ phase }) => phase !== 'exited').length;
@@ -209,10 +213,6 @@ export class Supervisor {
 
   private get isOpen(): boolean {
     return this.phase$.value === 'open';
-  }
-
-  private get all(): PoolWorker[] {
-    return [...this.workers.values()];
   }
 
   /** The workers that have not exited, except for the probe. */

@@ -47,9 +47,9 @@ export class NodeLingeringThreads implements LingeringThreads {
     return this.lingering.size;
   }
 
-  connect(...[pool, crew, heldKeys]: Parameters<LingeringThreads['connect']>): void {
+  connect(...[pool, crew, holdsKeys]: Parameters<LingeringThreads['connect']>): void {
     this.changed = () => pool.changed();
-    this.mayLetGo = (worker) => crew.isStopping || (this.count < this.config.max && !heldKeys(worker));
+    this.mayLetGo = (worker) => crew.isStopping || (this.count < this.config.max && !holdsKeys(worker));
   }
 
   endingOf(worker: WorkerId): ThreadEnding {

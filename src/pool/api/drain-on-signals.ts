@@ -1,4 +1,4 @@
-import { combineLatest, distinctUntilChanged, first, map } from 'rxjs';
+import { combineLatest, distinctUntilChanged, first, map, startWith } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { asGiven } from '../../base/interop/pollution.js';
@@ -136,7 +136,7 @@ function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: WaitingTas
   return {
     isOn$,
     observe: (observer) => pool.observe(observer),
-    unsaved: () => (engine()?.unconsumed ?? 0) + downstream.queued,
+    unsaved: () => (engine()?.parts.streams.unconsumed ?? 0) + downstream.queued,
     drain(signal) {
       const { why, cause } = withCause({ why: `${signal} ended the pool` });
       expectUnhandledUntilStopped(cause);
@@ -155,7 +155,10 @@ function controlsOf<T, R>(pool: Pool<T, R> | WorkerPool<R>) {
     const { isRunning$, downstream, pool$ } = pool.shared;
     return { isRunning$, downstream, shutdown: pool.shared, engine: () => pool$.value };
   }
-  const { core, status$, streams } = pool;
-  const isRunning$ = status$.pipe(map(({ phase }) => phase !== 'stopped' && phase !== 'failed'));
+  const { core, streams } = pool;
+  const isRunning$ = core.phase$.pipe(
+    startWith(undefined),
+    map(() => core.phase === 'running' || core.phase === 'draining'),
+  );
   return { isRunning$, downstream: streams.downstream, shutdown: core.shutdown, engine: () => core };
 }

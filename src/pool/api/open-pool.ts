@@ -9,7 +9,7 @@ import {
   checkOpenPoolOptions,
   checkWorker,
 } from '../options/check-options.js';
-import { createPool } from '../topology.js';
+import { PoolEngine } from '../pool-engine.js';
 import { Pool } from './pool.js';
 
 /**
@@ -59,8 +59,11 @@ export function openPool<T, R, S = unknown, A extends boolean | undefined = bool
 function openAny<T, R, S>(worker: unknown, given: unknown): Pool<T, R, S> {
   const checked = checkWorker(worker, workerProtocols);
   const options = checkOpenPoolOptions(given as OpenPoolOptions | undefined, { size: defaultSize() });
-  const open = (): Pool<T, R, S> =>
-    new Pool(createPool(options, openLinks(checked, options), clockOf(checked)), { ...options, worker: checked });
+  const open = (): Pool<T, R, S> => {
+    const links = openLinks(checked, options);
+    const engine = new PoolEngine({ options, links, clock: clockOf(checked), isOneOff: false });
+    return new Pool(engine, { ...options, worker: checked });
+  };
   return reuse.pool?.({ worker: checked, options }, open) ?? open();
 }
 

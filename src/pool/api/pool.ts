@@ -87,7 +87,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     this.core = core;
     this.streams = new ResultStreams(core, options);
     this.status$ = inOwnContext(statusStream(core));
-    this.quorum$ = inOwnContext(core.quorum$);
+    this.quorum$ = inOwnContext(core.parts.members.quorum$);
     this.logs$ = inOwnContext(core.logs$);
   }
 
@@ -102,7 +102,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
 
   /** @internal */
   observe(observer: Observer): () => void {
-    return this.core.observe(observer);
+    return this.core.parts.observers.add(observer);
   }
 
   /**
@@ -127,7 +127,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
 
   /** Number of workers at this moment, including those that are starting. */
   get size(): number {
-    return this.core.size;
+    return this.core.parts.workers.size;
   }
 
   /**
@@ -135,7 +135,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * tasks are sent ahead to the workers, and those are not counted.
    */
   get queued(): number {
-    return this.core.queued;
+    return this.core.parts.dispatcher.queued;
   }
 
   /** Share of time that the workers recently spent running tasks, from 0 to 1. See `PoolStatus.utilization`. */
@@ -153,7 +153,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * alive while it waits. If nobody awaits it, it causes no unhandled rejection.
    */
   get ready(): Promise<void> {
-    return this.core.ready();
+    return this.core.waiting.ready();
   }
 
   /**
@@ -162,7 +162,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    */
   get idle(): Promise<void> {
     // A call may be rejected one microtask late, and its caller must hear of that first.
-    return this.core.idle().then();
+    return lastValueFrom(this.core.idle$).then();
   }
 
   /**
@@ -174,7 +174,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * {@includeCode ../../../docs/snippets/guides/room.ts}
    */
   get room(): Promise<void> {
-    return this.core.calls.waitForCapacity();
+    return this.core.parts.calls.waitForCapacity();
   }
 
   /**
@@ -211,7 +211,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     const origin = mayRecordStack() ? new Error() : undefined;
     try {
       const checked = options === undefined ? NO_OPTIONS : checkCallOptions(options);
-      return this.core.calls.run(task, checked, origin) as Promise<ResultFor<R, S, N>>;
+      return this.core.parts.calls.run(task, checked, origin) as Promise<ResultFor<R, S, N>>;
     } catch (error) {
       return Promise.reject(error);
     }

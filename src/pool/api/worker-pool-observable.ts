@@ -54,7 +54,9 @@ export class WorkerPool<R> extends PausableObservable<R> {
     super((subscriber) => shared.subscribe(subscriber));
     this.shared = shared;
     this.status$ = inOwnContext(shared.status$);
-    this.quorum$ = inOwnContext(shared.pool$.pipe(switchMap((pool) => pool?.quorum$ ?? of(EMPTY_QUORUM))));
+    this.quorum$ = inOwnContext(
+      shared.pool$.pipe(switchMap((pool) => pool?.parts.members.quorum$ ?? of(EMPTY_QUORUM))),
+    );
     this.logs$ = inOwnContext(shared.pool$.pipe(switchMap((pool) => pool?.logs$ ?? EMPTY)));
   }
 

@@ -128,7 +128,7 @@ export class ResultStreams {
 
   private open(definition: StreamDefinition, destination: Destination): Stream | undefined {
     const rejection = this.pool.shutdown.rejection();
-    if (!rejection) return this.pool.streams.open(definition, destination);
+    if (!rejection) return this.pool.parts.streams.open(definition, destination);
     destination.ended(rejection);
     return undefined;
   }

@@ -398,7 +398,7 @@ describe('a thread in the middle of a native call', () => {
     const { fake, link } = await inCall();
     const crew = { isStopping: false };
     let changes = 0;
-    fake.lingering.connect({ changed: () => changes++ }, crew, () => 1);
+    fake.lingering.connect({ changed: () => changes++ }, crew, () => true);
     void link.terminate();
     fake.pass(5_000);
     expect(fake.log).toEqual(['ready']);

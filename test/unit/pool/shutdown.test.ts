@@ -1,40 +1,51 @@
+import { openPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { BehaviorSubject } from 'rxjs';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import type { MemberState } from '../../../src/base/contract/quorum.js';
-import { workerPool } from '../../../src/pool/api/worker-pool.js';
-import { PoolEngine } from '../../../src/pool/pool-engine.js';
-import { quorumOf } from '../../../src/quorum/members.js';
+import { firstValueFrom, noop, Observable, Subject } from 'rxjs';
+import { expect, it, vi } from 'vitest';
 import { latest } from '../../support/mission.js';
-import { waitFor } from '../../support/wait-for.js';
+import { collect, fakeTimeForEach, settle } from '../../support/pipes.js';
 
-const quorum = (state: MemberState) => quorumOf([{ id: 'worker-1', kind: 'worker', state }]);
+fakeTimeForEach();
 
-/** Runs one task in a pool whose quorum says what the test wants. */
-function runWithLie(state: MemberState, teardown = async (): Promise<void> => undefined) {
-  const lie$ = new BehaviorSubject(quorum(state));
-  const spy = vi.spyOn(PoolEngine.prototype, 'quorum$', 'get').mockReturnValue(lie$);
-  onTestFinished(() => spy.mockRestore());
-  const pool$ = workerPool({ scheduler: [1], worker: inlineWorker((n: number) => n, { teardown }), size: 1 });
-  const complete = vi.fn();
-  pool$.subscribe({ complete });
-  return { lie$, complete, trueState: () => latest(pool$.status$).workers[0]?.state };
-}
+const echo = (n: number): number => n;
 
-it('completes while a worker is still there if the quorum says that all have stopped', async () => {
-  let endTeardown = (): void => undefined;
-  const teardown = new Promise<void>((resolve) => (endTeardown = resolve));
-  const { complete, trueState } = runWithLie('stopped', () => teardown);
-  await waitFor(() => expect(trueState()).toBe('stopping'));
-  expect(complete).toHaveBeenCalledOnce();
-  endTeardown();
-  await waitFor(() => expect(trueState()).toBe('stopped'));
+it.each([
+  ['teardown', 'result'],
+  ['result', 'teardown'],
+] as const)('a run does not complete after the last %s alone, but waits for the last %s', async (first, second) => {
+  const gates = { teardown: new Subject<void>(), result: new Subject<void>() };
+  const pool$ = workerPool({
+    scheduler: [1],
+    worker: inlineWorker(echo, { teardown: () => firstValueFrom(gates.teardown) }),
+    processResult: () => firstValueFrom(gates.result),
+    size: 1,
+    stopTimeout: 1e9,
+  });
+  const run = collect(pool$);
+  await vi.advanceTimersByTimeAsync(100);
+  gates[first].next();
+  await vi.advanceTimersByTimeAsync(100);
+  expect(latest(pool$.quorum$).allStopped).toBe(first === 'teardown');
+  expect([run.ending, latest(pool$.status$).phase]).toEqual([undefined, 'draining']);
+  gates[second].next();
+  await settle();
+  expect(run.ending).toBe('complete');
 });
 
-it('does not complete after the last worker is gone until the quorum says so', async () => {
-  const { lie$, complete, trueState } = runWithLie('idle');
-  await waitFor(() => expect(trueState()).toBe('stopped'));
-  expect(complete).not.toHaveBeenCalled();
-  lie$.next(quorum('stopped'));
-  expect(complete).toHaveBeenCalledOnce();
+it('a pool without workers closes', async () => {
+  const pool = openPool(inlineWorker(echo), { size: { min: 0, max: 1 } });
+  await pool.close();
+  expect(latest(pool.status$)).toMatchObject({ phase: 'stopped', workers: [] });
+});
+
+it('a scheduler that closes an idle pool while it is being subscribed to still gets its tasks solved', async () => {
+  const pool = openPool(inlineWorker(echo), { size: 1 });
+  await settle(pool.ready);
+  const tasks$ = new Observable<number>((subscriber) => {
+    subscriber.next(1);
+    void pool.close();
+  });
+  const run = collect(pool.solve(tasks$, { onInterrupted: noop }));
+  await settle();
+  expect([run.values, run.ending, latest(pool.status$).phase]).toEqual([[1], 'complete', 'stopped']);
 });

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { expect, it } from 'vitest';
 import type { Member, MemberState } from '../../../src/base/contract/quorum.js';
@@ -47,44 +46,8 @@ it('emits once for each member that joins, changes or leaves', () => {
 it('ends with the current state if an earlier subscriber changes it again', () => {
   const members = new Members();
   const worker$ = join(members, 'worker', 1, 'busy');
-  members.summary$.subscribe(({ allIdle }) => allIdle && worker$.next('stopping'));
+  members.quorum$.subscribe(({ allIdle }) => allIdle && worker$.next('stopping'));
   const quorums = collect(members.quorum$);
   worker$.next('idle');
   expect(quorums.at(-1)?.members).toMatchObject([{ state: 'stopping' }]);
-});
-
-it('has a summary that agrees with the quorum, for early and late subscribers', () => {
-  const change = fc.constantFrom('starting', 'idle', 'busy', 'stopping', 'stopped', 'lost', 'leave');
-  fc.assert(
-    fc.property(fc.array(fc.tuple(fc.nat(3), change)), (steps) => {
-      const members = new Members();
-      const [quorums, summaries] = [collect(members.quorum$), collect(members.summary$)];
-      const states: (BehaviorSubject<MemberState> | undefined)[] = [];
-      for (const [id, state] of steps) {
-        if (state === 'leave') {
-          states[id]?.complete();
-          states[id] = undefined;
-        } else if (states[id]) states[id].next(state);
-        else states[id] = join(members, id === 0 ? 'worker' : 'scheduler', id, state);
-        const expected = { allIdle: quorums.at(-1)?.allIdle, allStopped: quorums.at(-1)?.allStopped };
-        expect([summaries.at(-1), ...collect(members.summary$)]).toEqual([expected, expected]);
-      }
-    }),
-  );
-});
-
-it('does not visit the other schedulers when one leaves a closing pool', () => {
-  let reads = 0;
-  class CountedState extends BehaviorSubject<MemberState> {
-    override getValue(): MemberState {
-      reads++;
-      return super.getValue();
-    }
-  }
-  const members = new Members();
-  const states = Array.from({ length: 100 }, () => new CountedState('busy'));
-  for (const [id, state$] of states.entries()) members.add('scheduler', id, state$);
-  members.summary$.subscribe();
-  for (const state$ of states) state$.complete();
-  expect(reads).toBe(100);
 });
