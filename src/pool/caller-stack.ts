@@ -1,7 +1,7 @@
 import { RearguardError } from '../base/errors/error-classes.js';
 
-/** To record a stack takes 3 µs, more than all the rest of a tiny call. So only this many are recorded in a second. */
-const STACKS_PER_SECOND = 1_000;
+/** Recording a stack is the most expensive step of a call apart from its message, so it is rate-limited. */
+const STACKS_PER_SECOND = 100;
 
 let second = 0;
 let recorded = 0;
