@@ -8,6 +8,7 @@ import { encodeError } from '../base/wire/encode-error.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { maxUnsettled, resultsPerSlot } from './backpressure.js';
 import type { DispatchState } from './dispatch-state.js';
+import { endAttempts, failWithoutRetry } from './task-lifecycle.js';
 import { movingSize, type TaskStream } from './task-stream.js';
 import { awaitsCredit, type WorkerLeases } from './worker-leases.js';
 
@@ -116,10 +117,22 @@ export function sendBatch(state: DispatchState, stream: TaskStream, tasks: reado
       return;
     }
     if (!state.unsendable.has(first)) state.unsendable.set(first, cloneError('task', frame.values[0], thrown));
-    // The failure takes the task's way through the worker. So it keeps its order, and the event loop turns even if a
-    // broker redelivers the message at once.
-    state.control.send(first.worker, { ...frame, values: [undefined], refusal: encodeError(undefined) });
+    failUnsendable(state, stream, first, frame);
   }
+}
+
+function failUnsendable(state: DispatchState, stream: TaskStream, task: Task, frame: TasksFrame): void {
+  const worker = state.worker(task.worker) as WorkerLeases;
+  if (worker.tasks.indexOf(task) >= state.concurrency || stream.handlers.payload) {
+    // A placeholder takes the task's way through the worker. So the failure does not overtake earlier tasks, and the
+    // event loop turns even if a broker redelivers the message at once.
+    state.control.send(worker.id, { ...frame, values: [undefined], refusal: encodeError(undefined) });
+    return;
+  }
+  worker.remove(task.lease);
+  worker.budget++;
+  endAttempts(state, stream, [task], 0);
+  failWithoutRetry(state, task, state.unsendable.get(task), 0);
 }
 
 /** Applies `payload` and the serializer. Either may reuse its buffer for the next task, so the value is copied. */

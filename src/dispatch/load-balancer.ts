@@ -1,3 +1,4 @@
+import { noop } from 'rxjs';
 import type { Task } from '../base/contract/task.js';
 import { freeCapacity, isHead, nextTask } from './backpressure.js';
 import { canQueueIn, nextBatchSize, sendBatch } from './batching.js';
@@ -16,8 +17,11 @@ export function assignTasks(state: DispatchState): void {
   while (state.hasWaitingTask) {
     const stream = state.touch(nextStream(state));
     const task = nextTask(state, stream);
+    const { failed } = stream.counters;
     if (task && !assignBatch(state, stream, task)) return;
     updateReadiness(state, stream);
+    // A task could not be serialized, which may end its stream. Later tasks wait until the sink has decided.
+    if (stream.counters.failed > failed) return state.post(noop);
   }
   if (state.rateLimiter && state.ready.size > 0 && !state.isPaused) state.wakeBy(state.rateLimiter.nextExpiry);
 }

@@ -20,6 +20,7 @@ import {
   enqueueChildren,
   fail,
   failUnlessSignalled,
+  failWithoutRetry,
   recordFailure,
   requeue,
   retry,
@@ -181,11 +182,6 @@ export function retryOrFail(state: DispatchState, task: Task, error: Error, thro
   if (delay === undefined || !stream.canRerun(task)) return failUnlessSignalled(state, task);
   stream.counters.retried++;
   retry(state, task, delay);
-}
-
-function failWithoutRetry(state: DispatchState, task: Task, cause: unknown, ranMs: number): void {
-  recordFailure(state, task, taskError(task, cause), ranMs);
-  fail(state, task);
 }
 
 /** Ends a stream because one of its options has thrown for a task. */

@@ -9,6 +9,7 @@ import { toMove } from '../base/serialization/pack-values.js';
 import { NO_KEY } from '../base/task-marks.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { DispatchState } from './dispatch-state.js';
+import { taskError } from './task-errors.js';
 import type { ParkReason, TaskStream } from './task-stream.js';
 import type { CallSettings } from './types.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
@@ -291,6 +292,11 @@ export function fail(state: DispatchState, task: Task): void {
     for (const observer of state.observers.all) observer.failed?.(task, lastFailure(task), state.now);
     stream.handlers.fail(task, lastFailure(task));
   });
+}
+
+export function failWithoutRetry(state: DispatchState, task: Task, cause: unknown, ranMs: number): void {
+  recordFailure(state, task, taskError(task, cause), ranMs);
+  fail(state, task);
 }
 
 /** Like `fail`, but cancels the task instead if a process signal turns out to be the cause. See `drainOnSignals`. */
