@@ -147,6 +147,9 @@ export interface PoolOptions {
    * With a range, `min` workers (from 0) start at once. More are started, up to `max`, while there are more tasks than
    * the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
    *
+   * With `size: 1` and the default `concurrency`, tasks run one at a time. A spare worker starts beyond `size` only when
+   * the pool would otherwise deadlock, which takes tasks that stream their results: see `spareWorkers`.
+   *
    * Default: one for each processor. That is `os.availableParallelism()`, or the CPU limit of the
    * container, rounded up, if that is lower. In browsers: `navigator.hardwareConcurrency`.
    */
@@ -154,10 +157,14 @@ export interface PoolOptions {
   /**
    * Maximum number of workers that are started beyond `size`, a whole number from 0.
    *
-   * A task with several results keeps its worker while it waits for its consumer, such as a paused download. If other
-   * tasks find no worker then, a spare one is started for each worker that is held, as in Java's `ForkJoinPool`. It runs
-   * `setup` like any other, and leaves within twice `idleTimeout` after the wait (20 s if that is `Infinity`). If all workers are held and no more may
-   * be started, a process warning names the streams that hold them. Default 16.
+   * A task that streams its results keeps its worker while it waits for its consumer. The pool deadlocks if all workers
+   * wait like that and the consumers need another task first, as with two stages on one pool. It presumes a deadlock
+   * when a task needs a worker and none of those consumers has taken a result for one second, or at once if that task
+   * is the first of an `ordered` stream. It then starts one spare worker, like Java's `ForkJoinPool`.
+   *
+   * A spare worker runs `setup` like any other. New tasks start only while fewer than `size` workers are computing, and
+   * the extra worker stops after `idleTimeout` without work (10 s if that is `Infinity`). At the limit, a process
+   * warning names the streams that hold the workers. Set 0 if a second worker must never exist. Default 16.
    */
   readonly spareWorkers?: number | undefined;
   /**
@@ -167,7 +174,10 @@ export interface PoolOptions {
   readonly concurrency?: number | undefined;
   /**
    * Number of tasks that are pulled ahead of the workers, a whole number from 1. At most
-   * `queueCapacity + size × concurrency` tasks of a scheduler are pulled and unsettled at any time. Default 1,024.
+   * `queueCapacity + size × concurrency` tasks of a scheduler are pulled and unsettled at any time.
+   *
+   * Default 1,024. With `onOutcome` or `payload`, the default follows the rate of completion, so that a broker's leases
+   * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot.
    *
    * ```marbles
    * A task is taken when there is room for it
@@ -182,8 +192,10 @@ export interface PoolOptions {
    * Number of bytes that the tasks of one scheduler may take while they wait: a whole number from 1, or `Infinity`.
    * `queueCapacity` applies as well. However large tasks are, each worker gets its own, and one more may wait.
    *
-   * Sizes are estimated from samples, so this is no exact bound. Buffers and views count with their own bytes, texts with their
-   * length, and shared memory and blobs do not count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
+   * A task counts until the pool releases it. With `processResult`, `onOutcome`, `ordered` or `outcomes()`, that is when
+   * its result is consumed. Sizes are moving estimates from the serialized size of recent tasks and from samples of the
+   * queued ones, so this is not an exact bound. With `payload`, only the payload counts. Shared memory and blobs do not
+   * count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
    *
    * Default: adaptive. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
    * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB, and so may
@@ -191,8 +203,8 @@ export interface PoolOptions {
    */
   readonly queueBytes?: number | undefined;
   /**
-   * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds about 4 ms of
-   * work, or 16 ms while one stream has the pool to itself. Apart from speed, no program can tell that from tasks that
+   * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds about 8 ms of
+   * work. Apart from speed, no program can tell that from tasks that
    * travel alone. Default `'auto'`.
    */
   readonly batch?: 'auto' | number | undefined;
@@ -248,8 +260,12 @@ export interface PoolOptions {
    */
   readonly outageTimeout?: number | undefined;
   /**
-   * Milliseconds that a solver may take to give up a task whose `timeout` has passed, from 0. After that its worker is
-   * terminated and replaced. Default 1,000.
+   * Milliseconds that a solver has to stop an aborted task, from 0. After that its worker is terminated and replaced.
+   *
+   * It applies after a `timeout`, and after a cancellation while the cancelled task blocks its worker and other work is
+   * waiting. Otherwise a cancelled task has `stopTimeout`, within its own `timeout`.
+   *
+   * Default: 1,000 after a timeout, and 250 after a cancellation.
    */
   readonly grace?: number | undefined;
   /**
@@ -414,9 +430,9 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * Returns the part of a task that travels to the worker, such as `(message) => message.data`. The task itself stays on
    * this thread with its methods, and all other options get it.
    *
-   * It may be called more than once for a task, so it must not change anything, and it cannot be async. If it throws, that task fails without a
-   * retry. A solver that enqueues child tasks errors the stream. Default: the whole task
-   * travels.
+   * It is called once per attempt, just before the task is sent, and cannot be async. Its value is copied immediately, so
+   * it may reuse a buffer. If it throws, that task fails without a retry. A solver that enqueues child tasks errors the
+   * stream. Default: the whole task is sent.
    */
   payload?(task: T): U;
   /**
@@ -434,7 +450,8 @@ export interface SolveOptions<T, R, P = R, U = T> {
    *
    * - If a task has several results, all of them are emitted before those of the next task. If later tasks hold all
    *   workers while an earlier one has to run again, it gets one of the `spareWorkers`. If none can be started, a later
-   *   task runs to its end, and its results are buffered beyond `resultCapacity` and `resultBytes`.
+   *   task runs to its end, and its results are buffered beyond `resultCapacity` and `resultBytes`. If they also
+   *   exceed 256 MiB, the stream errors.
    * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so at once.
    * - Child tasks come after the tasks that were pulled before their parent was done.
    *
@@ -490,7 +507,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * Number of bytes that waiting results may take, those of generators included: a whole number from 1, or `Infinity`.
    * At the limit no task starts, and generators wait. `resultCapacity` applies as well.
    *
-   * Sizes are estimated as for `queueBytes`, once results have arrived, so this is no exact bound. Results that are under
+   * The serialized size of recent results stands for all, so this is not an exact bound. Results that are under
    * way come on top: about half the limit, and at least two for each task that can run. Default 64 MiB. No limit for `map()`.
    */
   readonly resultBytes?: number | undefined;
