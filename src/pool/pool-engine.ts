@@ -3,6 +3,7 @@ import { registeredSerializer } from '#inline';
 import { captureContext, channels } from '#platform';
 import type { LogLine } from '../base/contract/log-line.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
+import { queueMicrotask } from '../base/interop/real-timers.js';
 import { cloneOption } from '../base/serialization/clone-option.js';
 import { serializerMisfit } from '../base/wire/serializer-sample.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
@@ -119,7 +120,7 @@ export class PoolEngine {
     const eventLoop = config.clock === wallClock ? undefined : eventLoopOf(config.clock);
     return {
       ...config,
-      sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, eventLoop },
+      sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, clock: config.clock, eventLoop },
       observers: new ObserverHub(),
       members: new Members(),
       changed$: this.changed$,

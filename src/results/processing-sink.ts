@@ -3,6 +3,7 @@ import { warn } from '#platform';
 import type { DeadLetter, FailedAttempt } from '../base/contract/outcome.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
+import { queueMicrotask } from '../base/interop/real-timers.js';
 import { CallQueue, type Calls } from './call-queue.js';
 import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
 import type { ResultBuffer } from './result-buffer.js';

@@ -1,8 +1,10 @@
-import { asyncScheduler, Subject } from 'rxjs';
+import { Subject } from 'rxjs';
 import { Observable } from 'threads/observable';
 import { captureContext, warn } from '#platform';
 import { ArrayQueue } from '../../base/collections/array-queue.js';
 import { PoolClosedError, QueueFullError, SpawnError } from '../../base/errors/error-classes.js';
+import { queueMicrotask } from '../../base/interop/real-timers.js';
+import { wallClock } from '../../platform/clocks.js';
 import { callable } from '../../platform/option-rules.js';
 import { type LinkEvents, type Loss, Supervisor } from '../../pool/extension.js';
 import type { PoolEvent, QueuedTask } from './pool-types.js';
@@ -92,9 +94,9 @@ export class ThreadPool<W> {
       stopTimeout: 0,
       recycle: {},
       open: (id, events) => inContext(() => this.open(id, events, spawnWorker)),
-      clock: asyncScheduler,
-      backgroundClock: asyncScheduler,
-      timeoutClock: asyncScheduler,
+      clock: wallClock,
+      backgroundClock: wallClock,
+      timeoutClock: wallClock,
       seed: Math.random(),
       isOneOff: false,
       warn,

@@ -1,3 +1,4 @@
+import { clearInterval, queueMicrotask, setInterval } from '../../base/interop/real-timers.js';
 import { LONGEST_MS } from '../../platform/option-rules.js';
 import { type Failure, failureOf, type Loss, lossOf } from '../../pool/extension.js';
 

@@ -1,3 +1,4 @@
+import type { SchedulerLike } from 'rxjs';
 import type { CloneCheck } from '../serialization/clone-warning.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { FailedAttempt } from './outcome.js';
@@ -126,6 +127,8 @@ export interface SourceStartOptions {
   readonly stage?: Stage | undefined;
   /** Times the pulls from an iterable. Default: the real one. */
   readonly eventLoop?: EventLoop | undefined;
+  /** The clock of the pool, for the source's timers. Default: one that tests can make virtual. */
+  readonly clock?: SchedulerLike | undefined;
   /** Whether tasks that cloning would silently change are refused, if tasks are cloned at all. Default false. */
   readonly checkClones?: CloneCheck | undefined;
   /** Decodes the tasks of a scheduler thread. Default: none. */

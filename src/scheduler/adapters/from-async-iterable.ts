@@ -1,4 +1,4 @@
-import type { Subscription } from 'rxjs';
+import type { SchedulerLike, Subscription } from 'rxjs';
 import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
 import { endsReads, iteratorFrom, readStep } from '../../base/interop/iterator-protocol.js';
@@ -50,6 +50,7 @@ class AsyncIteratorSource<T> implements Source {
   private readonly drainStream: Reading<T>['drain'];
   private readonly sink: SourceSink<T>;
   private readonly stage: Stage | undefined;
+  private readonly clock: SchedulerLike;
   private readonly stopTimeout: number;
   private readonly canInterrupt: boolean;
   /** `draining`: the value that is being read is the last. */
@@ -63,6 +64,7 @@ class AsyncIteratorSource<T> implements Source {
     this.drainStream = drain;
     this.sink = sink;
     this.stage = sourceOptions.stage;
+    this.clock = sourceOptions.clock ?? rxjsClock;
     this.stopTimeout = sourceOptions.stopTimeout ?? DEFAULT_TIMEOUTS.stopTimeout;
     this.canInterrupt = endsReads(iterator);
   }
@@ -104,7 +106,7 @@ class AsyncIteratorSource<T> implements Source {
 
   private beginWait(more = 0): void {
     this.released ??= new Promise((resolve) => {
-      const timer: Subscription = rxjsClock.schedule(() => this.giveUpWaiting(), this.stopTimeout + more);
+      const timer: Subscription = this.clock.schedule(() => this.giveUpWaiting(), this.stopTimeout + more);
       this.endWait = () => {
         timer.unsubscribe();
         resolve();

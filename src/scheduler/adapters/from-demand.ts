@@ -1,4 +1,4 @@
-import { Observable, Subject, type Subscription, tap } from 'rxjs';
+import { Observable, type SchedulerLike, Subject, type Subscription, tap } from 'rxjs';
 import type { DemandScheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource, Overflow } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
@@ -45,11 +45,11 @@ export function openDemand<T>(
   { fromDemand: project }: DemandScheduler<T>,
   overflow: Overflow | undefined,
 ): OpenSource<T> {
-  return (sink, { stage } = {}) => {
+  return (sink, { stage, clock = rxjsClock } = {}) => {
     let demand: Demand | undefined;
     const policy = { overflow, advice: 'emit no more than demand$ asks for', stage };
     const gate = openPushed(sink, policy, (own) => {
-      const created = new Demand(own);
+      const created = new Demand(own, clock);
       demand = created;
       return toObservable(checked(project(created.demand$))).pipe(
         tap({ next: () => created.answered(), finalize: () => created.complete() }),
@@ -91,6 +91,7 @@ const QUIET_MS = 10;
 class Demand {
   readonly demand$: Observable<number>;
   private readonly gate: Pick<OverflowBuffer<unknown>, 'missing' | 'drain'>;
+  private readonly clock: SchedulerLike;
   private readonly increments$ = new Subject<number>();
   /** Number of values that were requested and have not come yet. */
   private unanswered = 0;
@@ -98,7 +99,8 @@ class Demand {
   private timer: Subscription | undefined;
   private isDraining = false;
 
-  constructor(gate: Pick<OverflowBuffer<unknown>, 'missing' | 'drain'>) {
+  constructor(gate: Pick<OverflowBuffer<unknown>, 'missing' | 'drain'>, clock: SchedulerLike) {
+    this.clock = clock;
     this.gate = gate;
     this.demand$ = new Observable((subscriber) => {
       // The previous subscriber is gone and cannot answer its demand any more.
@@ -116,7 +118,7 @@ class Demand {
     const wanted = this.gate.missing - unanswered;
     // The source is slower than the workers, or has sent a short page and must be asked again.
     if (!isDue && wanted > 0 && wanted < unanswered && unanswered >= PAGE) {
-      this.timer = rxjsClock.schedule(() => this.emitMissing(true), QUIET_MS);
+      this.timer = this.clock.schedule(() => this.emitMissing(true), QUIET_MS);
       return;
     }
     this.isEmitting = true;
@@ -145,7 +147,7 @@ class Demand {
     if (!this.isDrained) return;
     // The page may be longer than the demand.
     this.timer?.unsubscribe();
-    this.timer = rxjsClock.schedule(() => this.gate.drain(), QUIET_MS);
+    this.timer = this.clock.schedule(() => this.gate.drain(), QUIET_MS);
   }
 
   complete(): void {
