@@ -100,7 +100,7 @@ export function freeCapacity(state: DispatchState, stream: TaskStream): number {
   let reserve = 0;
   if (streaming && order) {
     const head = [...streaming.tasks].find((task) => isHead(stream, task));
-    reserve = Math.max(0, headReserve(stream) - (head?.several?.credit ?? 0));
+    reserve = Math.max(0, headReserve(stream) - (head?.streamed?.credit ?? 0));
   }
   return Math.max(0, unreservedPlaces(state, stream) - reserve);
 }

@@ -108,7 +108,7 @@ export function sendBatch(state: DispatchState, stream: TaskStream, tasks: reado
   try {
     if (stream.handlers.payload || state.serializer)
       for (const [at, task] of tasks.entries()) frame.values[at] = encodeTask(state, stream, task);
-    const bytesEach = state.control.send(first.worker, frame, first.moved) / tasks.length;
+    const bytesEach = state.control.send(first.worker, frame, first.transferList) / tasks.length;
     const held = stream.inFlight + stream.unreleased - tasks.length;
     stream.serializedTaskBytes = movingSize(stream.serializedTaskBytes, held, bytesEach, tasks.length);
   } catch (thrown) {
@@ -142,7 +142,7 @@ function encodeTask(state: DispatchState, { handlers }: TaskStream, task: Task):
   try {
     let value = encodeWith(state.serializer, handlers.payload ? handlers.payload(task.value) : task.value);
     // A task that transfers something is sent alone, and must not be copied.
-    if (value !== task.value && !task.moved)
+    if (value !== task.value && !task.transferList)
       value = isPrivateBytes(value) ? keptBytes(value) : snapshot('task', value, state.options);
     if (handlers.payload) task.payload = { value };
     return value;
@@ -164,7 +164,7 @@ function tasksFrame(state: DispatchState, stream: TaskStream, tasks: readonly Ta
     const task = tasks[at] as Task;
     values[at] = task.value;
     if (task.id !== id + at) isConsecutive = false;
-    if (task.attempts > 0 || task.several?.delivered) hasReruns = true;
+    if (task.attempts > 0 || task.streamed?.delivered) hasReruns = true;
     if (task.timeout !== undefined) timeout = Math.min(timeout, task.timeout);
   }
   state.checkTimeoutsBy(state.now + timeout);
@@ -174,7 +174,7 @@ function tasksFrame(state: DispatchState, stream: TaskStream, tasks: readonly Ta
     values,
     ids: isConsecutive ? id : tasks.map((task) => task.id),
     attempts: hasReruns ? tasks.map((task) => task.attempts + 1) : undefined,
-    skips: hasReruns ? tasks.map((task) => task.several?.delivered ?? 0) : undefined,
+    skips: hasReruns ? tasks.map((task) => task.streamed?.delivered ?? 0) : undefined,
     timed: timeout < Infinity || stream.handlers.timed || state.observers.wantsTimes,
     credit,
     carried: state.observers.carried(tasks),

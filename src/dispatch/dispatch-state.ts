@@ -128,7 +128,7 @@ export class DispatchState implements QueueContext {
 
   /** Returns the stream of an unsettled task. */
   streamOf(task: Task): TaskStream {
-    return this.streams.get(task.feed) as TaskStream;
+    return this.streams.get(task.streamId) as TaskStream;
   }
 
   /** Marks a stream as changed. */

@@ -169,7 +169,9 @@ export class Dispatcher {
     const { state } = this;
     this.update(id, (stream) => {
       const inFlight =
-        stream.inFlight > 0 ? state.workers.flatMap(({ tasks }) => tasks.filter(({ feed }) => feed === id)) : [];
+        stream.inFlight > 0
+          ? state.workers.flatMap(({ tasks }) => tasks.filter(({ streamId }) => streamId === id))
+          : [];
       cancel(state, stream, [...stream.queue.clear(), ...stream.parked.keys(), ...inFlight], reason);
       this.closeSource(stream);
       stream.phase = 'ended';
@@ -435,7 +437,7 @@ export class Dispatcher {
   }
 
   private failQueued(task: Task, cause: unknown): boolean {
-    const stream = this.state.streams.get(task.feed);
+    const stream = this.state.streams.get(task.streamId);
     if (!stream || stream.unconsumed >= stream.resultCapacity || !stream.queue.remove(task)) return false;
     recordFailure(this.state, task, taskError(task, cause), 0, 0);
     fail(this.state, task);

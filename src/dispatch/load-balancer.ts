@@ -81,7 +81,7 @@ function assignBatch(state: DispatchState, stream: TaskStream, first: Task): boo
 function leastLoadedWorker(state: DispatchState, task: Task): WorkerLeases | undefined {
   const { workers, concurrency } = state;
   // A suspect runs alone. What a task transfers cannot be revoked and is lost with its worker, so it must not wait.
-  let leastLoad = task.suspect ? 0.5 : task.moved ? concurrency - 0.5 : Infinity;
+  let leastLoad = task.suspect ? 0.5 : task.transferList ? concurrency - 0.5 : Infinity;
   let best: WorkerLeases | undefined;
   const mayUseIdle = !state.hasSpares || isBelowSize(state);
   for (let at = 0; at < workers.length && leastLoad > 0; at++) {

@@ -51,7 +51,7 @@ export function onOutcomes(state: DispatchState, worker: WorkerLeases, frame: Ou
   let from = 0;
   for (let at = 0; at < tasks.length; at++) {
     const task = tasks[at];
-    if (task?.feed !== stream?.id) {
+    if (task?.streamId !== stream?.id) {
       if (stream) deliver(state, worker, frame, tasks, from, at);
       stream = task && state.streamOf(task);
       from = at;
@@ -197,7 +197,7 @@ function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, r
   // Even a solver that always asks for 0 ms must let the event loop turn.
   const delay = Math.max(1, ms);
   if (stream.backOff(task.key, state.now + delay)) {
-    const hasSameKey = ({ feed, key }: Task): boolean => feed === task.feed && Object.is(key, task.key);
+    const hasSameKey = ({ streamId, key }: Task): boolean => streamId === task.streamId && Object.is(key, task.key);
     for (const worker of state.workers) if (worker.tasks.some(hasSameKey)) revoke(state, worker, worker.load);
   }
   if (!stream.canRerun(task)) return failWithoutRetry(state, task, cause, ranMs);
@@ -220,7 +220,7 @@ export function onParts(state: DispatchState, worker: WorkerLeases, { runs, byte
     let failure: { readonly cause: unknown } | undefined;
     try {
       // Results that have arrived before are skipped.
-      for (let at = Math.max(0, (task.several?.received ?? 0) - from); at < values.length; at++) {
+      for (let at = Math.max(0, (task.streamed?.received ?? 0) - from); at < values.length; at++) {
         const result = decodeWith(state.serializer, values[at]);
         handlers.check?.(task, result, undefined, true);
         results.push(result);

@@ -46,7 +46,7 @@ function avoidsUntil(state: DispatchState, task: Task, worker: WorkerLeases): nu
     let waitMs = SHORT_WAIT_MS;
     if (seemsBroken && failuresOn(other, task) === 0 && (!isSuspended || state.deadlock === 'none')) {
       // A stream has to wait for its own tasks anyway.
-      const runsSameStream = config.kind === 'stream' && other.tasks.some(({ feed }) => feed === task.feed);
+      const runsSameStream = config.kind === 'stream' && other.tasks.some(({ streamId }) => streamId === task.streamId);
       waitMs = runsSameStream ? MAX_WAIT_MS : Math.min(MAX_WAIT_MS, worker.failedTasks * WAIT_PER_FAILED_TASK_MS);
     }
     const activeAt = other.load === 0 && other.acceptsTasks ? now : other.activeAt;
@@ -71,14 +71,15 @@ export const workerForRetry = (state: DispatchState, task: Task): WorkerLeases |
 /** Parks a task that was taken from its queue, so that the tasks behind it can use the worker that it avoids. */
 export function parkRetry(state: DispatchState, task: Task, avoided: WorkerLeases): void {
   // Only the first task of a line is checked, so tasks with different time limits need separate lines.
-  const key = failuresOn(avoided, task) >= 2 ? `${avoided.id} ${task.feed}` : `${avoided.id}`;
+  const key = failuresOn(avoided, task) >= 2 ? `${avoided.id} ${task.streamId}` : `${avoided.id}`;
   const line = state.retryLines.get(key) ?? { avoided, tasks: new Set() };
   line.tasks.add(task);
   state.retryLines.set(key, line);
   park(state, task, 'worker');
 }
 
-const isParked = ({ streams }: DispatchState, task: Task): boolean => streams.get(task.feed)?.parked.has(task) === true;
+const isParked = ({ streams }: DispatchState, task: Task): boolean =>
+  streams.get(task.streamId)?.parked.has(task) === true;
 
 /** Requeues the parked retries for which a worker is free, or that have waited long enough. */
 export function releaseRetries(state: DispatchState): void {

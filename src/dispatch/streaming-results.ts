@@ -33,8 +33,8 @@ export function initialCredit(state: DispatchState, stream: TaskStream, tasks: r
   const credit = Math.max(1, Math.floor(Math.min(INITIAL_CREDIT, share)));
   streaming.extraCredit += (credit - 1) * tasks.length;
   for (const task of tasks) {
-    const delivered = config.rerun === 'repeat' ? 0 : (task.several?.delivered ?? 0);
-    task.several = { credit, received: 0, delivered };
+    const delivered = config.rerun === 'repeat' ? 0 : (task.streamed?.delivered ?? 0);
+    task.streamed = { credit, received: 0, delivered };
   }
   return credit;
 }
@@ -43,11 +43,11 @@ export function initialCredit(state: DispatchState, stream: TaskStream, tasks: r
 export function useCredit(state: DispatchState, task: Task, count: number): void {
   const stream = state.touch(state.streamOf(task));
   stream.streaming ??= { tasks: new Set(), extraCredit: 0, newTasksWentFirst: false, activeAt: 0 };
-  task.several ??= { credit: 1, received: 0, delivered: 0 };
-  const used = Math.min(count, task.several.credit);
-  task.several.credit -= used;
-  task.several.received += count;
-  task.several.delivered += count;
+  task.streamed ??= { credit: 1, received: 0, delivered: 0 };
+  const used = Math.min(count, task.streamed.credit);
+  task.streamed.credit -= used;
+  task.streamed.received += count;
+  task.streamed.delivered += count;
   stream.streaming.extraCredit -= used;
   stream.streaming.activeAt = state.now;
   stream.streaming.tasks.add(task);
@@ -67,7 +67,7 @@ export function grantCreditBeforeNewTasks(state: DispatchState, stream: TaskStre
 export function grantCredit(state: DispatchState, stream: TaskStream, { tasks }: Streaming): void {
   const maxCredit = Math.min(MAX_CREDIT, resultsPerSlot(state, stream));
   for (const task of [...tasks]) {
-    const { credit } = task.several as StreamingProgress;
+    const { credit } = task.streamed as StreamingProgress;
     if (credit > INITIAL_CREDIT / 2) continue;
     const share = isHead(stream, task)
       ? headCapacity(state, stream, credit)
@@ -80,7 +80,7 @@ export function grantCredit(state: DispatchState, stream: TaskStream, { tasks }:
 
 function sendCredit(state: DispatchState, task: Task, count: number): void {
   const streaming = state.streamOf(task).streaming as Streaming;
-  const progress = task.several as StreamingProgress;
+  const progress = task.streamed as StreamingProgress;
   progress.credit += count;
   streaming.extraCredit += count;
   streaming.tasks.delete(task);
@@ -103,7 +103,7 @@ export function resolveDeadlock(state: DispatchState): void {
   }
   // An ordered stream whose head has no worker is certain to wait forever.
   const headless = [...emitting].find((stream) => {
-    const next = retry?.feed === stream.id ? retry : nextTask(state, stream);
+    const next = retry?.streamId === stream.id ? retry : nextTask(state, stream);
     return next && isHead(stream, next);
   });
   const presumedAt = Math.max(...[...emitting].map(({ streaming }) => (streaming as Streaming).activeAt)) + DEADLOCK_MS;

@@ -32,11 +32,11 @@ export function timeoutError(task: Task): TaskTimeoutError {
 
 export function workerLostError(task: Task, loss: Loss): WorkerLostError {
   const attempt = task.attempts + 1;
-  const detail = task.moved
+  const detail = task.transferList
     ? 'which cannot run again: what it transferred went down with the worker'
     : `${task.losses} of ${task.maxAttempts} lost workers`;
   return new WorkerLostError(
-    `worker ${task.worker} ${loss.reason} while it ${task.moved ? 'had' : 'ran'} task ${task.index} (attempt ${attempt}, ${detail})`,
+    `worker ${task.worker} ${loss.reason} while it ${task.transferList ? 'had' : 'ran'} task ${task.index} (attempt ${attempt}, ${detail})`,
     task.value,
     attempt,
     loss,

@@ -22,7 +22,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
   if (state.now > stream.lastQueuedAt) stream.lastQueuedAt = state.now;
   const task: Task = {
     id: state.nextTaskId++,
-    feed: stream.id,
+    streamId: stream.id,
     index: parent ? parent.index : counters.pulled,
     seq: counters.pulled + counters.enqueued,
     value,
@@ -30,7 +30,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
     priority: marks ? marks.priority : 0,
     timeout: marks?.timeout ?? limits.timeout,
     maxAttempts: limits.maxAttempts,
-    moved: undefined,
+    transferList: undefined,
     payload: undefined,
     queuedAt: stream.lastQueuedAt,
     leasedAt: 0,
@@ -41,7 +41,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
     losses: 0,
     suspect: false,
     history: undefined,
-    several: undefined,
+    streamed: undefined,
   };
   if (parent) counters.enqueued++;
   else counters.pulled++;
@@ -51,8 +51,8 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
 }
 
 function setTransferList(state: DispatchState, stream: TaskStream, task: Task, list: TransferList): void {
-  task.moved = state.options.isolation === 'process' ? undefined : toMove(list);
-  if (task.moved) stream.transferring++;
+  task.transferList = state.options.isolation === 'process' ? undefined : toMove(list);
+  if (task.transferList) stream.transferring++;
 }
 
 export function enqueue(
@@ -157,7 +157,7 @@ export function endAttempts(state: DispatchState, stream: TaskStream, tasks: rea
   if (!streaming) return;
   for (const task of tasks) {
     streaming.tasks.delete(task);
-    if (task.several) streaming.extraCredit -= task.several.credit - 1;
+    if (task.streamed) streaming.extraCredit -= task.streamed.credit - 1;
   }
   if (streaming.tasks.size === 0) state.emitting.delete(stream);
 }
@@ -176,7 +176,7 @@ export function endLease(state: DispatchState, worker: WorkerLeases, lease: Leas
   if (!task) return worker.remove(lease);
   worker.abandoned.delete(lease);
   worker.load--;
-  const stream = state.streams.get(task.feed);
+  const stream = state.streams.get(task.streamId);
   if (!stream?.lockedKeys?.delete(task)) return undefined;
   const parked = state.touch(stream).parked.get(task);
   if (!parked) stream.queue.settled?.([task]);

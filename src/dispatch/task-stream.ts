@@ -163,7 +163,7 @@ export class TaskStream {
     this.queue.settled?.(lockedKeys?.size ? tasks.filter((task) => !lockedKeys.has(task)) : tasks);
     if (order) for (const task of tasks) order.settle(task);
     if (this.handlers.payload) for (const task of tasks) task.payload = undefined;
-    if (this.transferring > 0) for (const task of tasks) if (task.moved) this.transferring--;
+    if (this.transferring > 0) for (const task of tasks) if (task.transferList) this.transferring--;
     if (!cancellable?.size) return;
     for (const task of tasks) {
       const family = cancellable.get(task.index);
@@ -201,8 +201,8 @@ export class TaskStream {
   }
 
   /** A task cannot run again if it has transferred something, or if its results must not be repeated. */
-  canRerun({ moved, several }: Task): boolean {
-    return !moved && !(this.config.rerun === 'fail' && several && several.delivered > 0);
+  canRerun({ transferList, streamed }: Task): boolean {
+    return !transferList && !(this.config.rerun === 'fail' && streamed && streamed.delivered > 0);
   }
 }
 

@@ -143,7 +143,7 @@ export class Watchdog {
       state.hasWaitingTask ||
       state.retryLines.size > 0 ||
       worker.tasks.some(({ lease }) => !findLease(running, lease)) ||
-      (cancelled.key !== NO_KEY && state.streams.get(cancelled.feed)?.queue.awaitsKey?.(cancelled.key) === true)
+      (cancelled.key !== NO_KEY && state.streams.get(cancelled.streamId)?.queue.awaitsKey?.(cancelled.key) === true)
     );
   }
 

@@ -130,4 +130,4 @@ export class WorkerLeases {
   }
 }
 
-export const awaitsCredit = ({ several }: Task): boolean => several !== undefined && several.credit === 0;
+export const awaitsCredit = ({ streamed }: Task): boolean => streamed !== undefined && streamed.credit === 0;

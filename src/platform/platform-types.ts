@@ -90,12 +90,12 @@ export interface LingeringThreads {
    * Connects this to its pool, before any thread ends.
    *
    * @param pool - `changed` is called when a thread that was let go has ended.
-   * @param crew - while it is stopping, no worker is replaced, and any number may linger.
+   * @param workers - while it is stopping, no worker is replaced, and any number may linger.
    * @param holdsKeys - returns how many tasks of a worker keep their keys until it has ended. Such a worker is waited for.
    */
   connect(
     pool: { changed(): void },
-    crew: { readonly isStopping: boolean },
+    workers: { readonly isStopping: boolean },
     holdsKeys: (worker: WorkerId) => boolean,
   ): void;
   endingOf(worker: WorkerId): ThreadEnding;

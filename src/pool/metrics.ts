@@ -49,7 +49,7 @@ export class TaskDurations implements Observer {
   }
 
   private ofTask(task: Task | undefined): TaskDurations | undefined {
-    const solver = task && this.solvers?.get(task.feed);
+    const solver = task && this.solvers?.get(task.streamId);
     return solver === undefined ? undefined : this.of(solver);
   }
 }

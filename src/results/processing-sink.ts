@@ -205,7 +205,7 @@ export class ProcessingSink implements ResultSink, Calls<Item> {
     for (const item of items) {
       item.cancelled ??= this.closed;
       this.reporter?.expect(item);
-      const followsParts = this.reporter && item.task.several;
+      const followsParts = this.reporter && item.task.streamed;
       (item.kind === 'failure' && !followsParts ? this.failures : this.results).push(item);
     }
     this.work();
@@ -323,7 +323,7 @@ class OutcomeReporter {
   private propagateCancellation(item: Item): void {
     const { task } = item;
     const isAfterGap = this.gap !== undefined && task.seq > this.gap.task.seq;
-    item.cancelled ??= isAfterGap ? this.gap?.cancelled : task.several && this.incomplete.get(task);
+    item.cancelled ??= isAfterGap ? this.gap?.cancelled : task.streamed && this.incomplete.get(task);
     if (!item.cancelled) return;
     if (item.kind === 'part') this.incomplete.set(task, item.cancelled);
     if (this.isOrdered && !isAfterGap) this.gap = item;

@@ -4,7 +4,15 @@ import type { Task, WorkerId } from '../base/contract/task.js';
 import { dropHeld } from '../base/interop/held.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
-import type { Consumer, InContext, PullingConsumer, ReadableBuffer, ResultSink, RunTimes, SinkEvents } from './result-sink.js';
+import type {
+  Consumer,
+  InContext,
+  PullingConsumer,
+  ReadableBuffer,
+  ResultSink,
+  RunTimes,
+  SinkEvents,
+} from './result-sink.js';
 
 /**
  * Holds the results of a stream until its consumer takes them. They count against `resultCapacity` and `resultBytes`

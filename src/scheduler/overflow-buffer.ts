@@ -249,7 +249,7 @@ export class OverflowBuffer<T> implements InputBuffer {
     this.endWith(this.ending);
   }
 
-  /** Delivers small values together with the others of their batch: each delivery costs a plan and a message. */
+  /** Delivers small values together with the others of their batch: each delivery costs a dispatch round and a message. */
   private flushWithBatch(value: T): void {
     const outlet = this.pusher.stage?.takesBatches && !this.delivering && emittingProducer();
     if (!outlet || estimateBytes(value) > SMALL_TASK_BYTES) return this.flush();

@@ -87,7 +87,7 @@ export class JournalRun implements JournalSession, SinkRun, SourceRun {
   private restoreMore: (() => void) | undefined;
   private known: KnownOutcomes | undefined;
   private readonly stream: StreamDefinition;
-  private pool: { readonly dispatcher: Dispatcher; readonly feed: StreamId } | undefined;
+  private pool: { readonly dispatcher: Dispatcher; readonly streamId: StreamId } | undefined;
   private crashes: CrashFile | undefined;
   private source: JournalSource | undefined;
   private watch: CrashWatch | undefined;
@@ -126,8 +126,8 @@ export class JournalRun implements JournalSession, SinkRun, SourceRun {
     return this.options.ordered;
   }
 
-  join(dispatcher: Dispatcher, feed: StreamId): void {
-    this.pool = { dispatcher, feed };
+  join(dispatcher: Dispatcher, streamId: StreamId): void {
+    this.pool = { dispatcher, streamId };
   }
 
   sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink {

@@ -15,12 +15,12 @@ export interface ObservedLoss {
 export interface Observer {
   /** Whether `done` needs the running time of each task instead of the mean of its batch. Read for every batch. */
   readonly wantsTimes?: boolean;
-  /** Called first, with the name of the solver of each open feed that has one. The pool keeps the map up to date. */
+  /** Called first, with the name of the solver of each open stream that has one. The pool keeps the map up to date. */
   attached?(solvers: ReadonlyMap<StreamId, string>): void;
-  /** A feed was opened: a stream, or one of `run()` calls. Called in the async context of the code that opened it. */
-  opened?(feed: StreamId, isOfCalls?: boolean): void;
-  /** `run()` was called; its task gets number `index` in the feed. Called in the async context of the caller. */
-  called?(feed: StreamId, index: number): void;
+  /** A stream was opened, for a scheduler or for `run()` calls. Called in the async context of the code that opened it. */
+  opened?(stream: StreamId, isOfCalls?: boolean): void;
+  /** `run()` was called; its task gets number `index` in the stream. Called in the async context of the caller. */
+  called?(stream: StreamId, index: number): void;
   /** Returns one value per task to send along with it. Solvers find the value in their context. */
   carried?(tasks: readonly Task[]): readonly unknown[] | undefined;
   /** The tasks are handed to a worker. `at` is the time on the pool's clock in ms, here and below. */
@@ -36,7 +36,7 @@ export interface Observer {
   /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `afterMs`. */
   retried?(task: Task, last: FailedAttempt, afterMs: number, at: number): void;
   cancelled?(tasks: readonly Task[], reason: unknown, at: number): void;
-  over?(feed: StreamId): void;
+  over?(stream: StreamId): void;
   workerReady?(worker: WorkerId): void;
   workerLost?(worker: WorkerId, loss: ObservedLoss): void;
   /** The worker stopped because the pool told it to. */

@@ -4,7 +4,7 @@ import type { TransferList } from './transfer-list.js';
 /** Id of a worker, never reused during the life of a pool. */
 export type WorkerId = number;
 
-/** Id of a feed, which is one stream of tasks in a pool: a mission, one `solve()`, or all `run()` calls of a solver. */
+/** Id of a stream of tasks: that of a `workerPool`, one `solve()`, or all `run()` calls of a solver. */
 export type StreamId = number;
 
 /**
@@ -43,16 +43,16 @@ export interface StreamingProgress {
 export interface Task extends KeyAndPriority {
   /** Unique in the pool, in pull order. */
   readonly id: number;
-  readonly feed: StreamId;
-  /** Pull order within its feed, from 0. */
+  readonly streamId: StreamId;
+  /** Pull order within its stream, from 0. */
   readonly index: number;
-  /** Queueing order within its feed, child tasks included, from 0. */
+  /** Queueing order within its stream, child tasks included, from 0. */
   readonly seq: number;
   readonly value: unknown;
   /** Maximum running time of one attempt in ms; `undefined`: no limit. */
   timeout: number | undefined;
   /** What is moved with it, so that it can be sent only once; `undefined` if all is copied. */
-  moved: TransferList | undefined;
+  transferList: TransferList | undefined;
   /** A copy of what the `payload` option has returned for the current attempt. */
   payload: { readonly value: unknown } | undefined;
   /** When the task was pulled or enqueued, or its delay was over, in ms of the pool's clock. */
@@ -75,5 +75,5 @@ export interface Task extends KeyAndPriority {
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */
   history: readonly FailedAttempt[] | undefined;
   /** `undefined` until the task is known to give several results. */
-  several: StreamingProgress | undefined;
+  streamed: StreamingProgress | undefined;
 }

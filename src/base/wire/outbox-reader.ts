@@ -45,7 +45,7 @@ export class AnswerReader {
 
   /**
    * @param hasMore - another message follows at once. Their entries are then returned together: a result with a large
-   * buffer travels alone, but the pool need not plan after each.
+   * buffer travels alone, but the pool need not dispatch after each.
    */
   receive(message: PackedMessage, hasMore = false): UpFrame[] {
     const reader = this.readerOf(message);

@@ -17,13 +17,13 @@ export function channels(pool: string, inContext: (work: () => void) => void): O
   /** The last attempt of each task for which a start was published. */
   const publishedStarts = new WeakMap<Task, number>();
   let solvers: ReadonlyMap<StreamId, string> | undefined;
-  const describeTask = ({ id, index, value, feed }: Task) => {
-    const solver = solvers?.get(feed);
+  const describeTask = ({ id, index, value, streamId }: Task) => {
+    const solver = solvers?.get(streamId);
     return { pool, taskId: id, index, task: value, ...(solver && { solver }) };
   };
   return {
-    attached(ofFeeds) {
-      solvers = ofFeeds;
+    attached(byStream) {
+      solvers = byStream;
     },
     get wantsTimes() {
       return end.hasSubscribers;

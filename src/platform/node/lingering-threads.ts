@@ -47,9 +47,9 @@ export class NodeLingeringThreads implements LingeringThreads {
     return this.lingering.size;
   }
 
-  connect(...[pool, crew, holdsKeys]: Parameters<LingeringThreads['connect']>): void {
+  connect(...[pool, workers, holdsKeys]: Parameters<LingeringThreads['connect']>): void {
     this.changed = () => pool.changed();
-    this.mayLetGo = (worker) => crew.isStopping || (this.count < this.config.max && !holdsKeys(worker));
+    this.mayLetGo = (worker) => workers.isStopping || (this.count < this.config.max && !holdsKeys(worker));
   }
 
   endingOf(worker: WorkerId): ThreadEnding {

@@ -5,14 +5,14 @@ import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 
 const task = (attempts: number, losses = 0): Task => ({
   id: 1,
-  feed: 1,
+  streamId: 1,
   index: 0,
   seq: 0,
   value: 'the task',
   key: NO_KEY,
   priority: 0,
   timeout: undefined,
-  moved: undefined,
+  transferList: undefined,
   payload: undefined,
   maxAttempts: 3,
   queuedAt: 0,
@@ -24,7 +24,7 @@ const task = (attempts: number, losses = 0): Task => ({
   losses,
   suspect: false,
   history: undefined,
-  several: undefined,
+  streamed: undefined,
 });
 
 test('there is no second attempt without a rule', () => {

@@ -4,14 +4,14 @@ import { NO_KEY } from '../../../src/base/task-marks.js';
 /** Creates a waiting task. By default it was queued at once as number `id` of its feed. */
 export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task => ({
   id,
-  feed: 1,
+  streamId: 1,
   index: id,
   seq: id,
   value: id,
   key: NO_KEY,
   priority: 0,
   timeout: undefined,
-  moved: undefined,
+  transferList: undefined,
   payload: undefined,
   maxAttempts: 3,
   queuedAt: 0,
@@ -23,7 +23,7 @@ export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task 
   losses: 0,
   suspect: false,
   history: undefined,
-  several: undefined,
+  streamed: undefined,
   ...more,
 });
 

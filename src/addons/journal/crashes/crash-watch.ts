@@ -7,13 +7,13 @@ import { beatTime, type CrashFile } from './crash-file.js';
 
 /** Tasks are watched if they are handed out in this time, in ms, or before any is over. */
 const WATCH_MS = 1_000;
-/** Each crash makes the number of tasks at a time smaller by this factor. One at a time is too slow for a large crew. */
+/** Each crash makes the number of tasks at a time smaller by this factor. One at a time is too slow for a large pool. */
 const NARROWING = 16;
 
 /** What the watch needs of the run that it belongs to. */
 export interface WatchRun {
   readonly dispatcher: Dispatcher;
-  readonly feed: StreamId;
+  readonly streamId: StreamId;
   /** Number of failed tasks that this run solves again. They may come before those that were under way. */
   readonly retried: number;
   /** Returns a name by which the next run knows the task. */
@@ -80,7 +80,7 @@ export class CrashWatch implements DispatchGate {
   }
 
   allowance(head: Task): number {
-    if (head.feed !== this.run.feed) return Number.POSITIVE_INFINITY;
+    if (head.streamId !== this.run.streamId) return Number.POSITIVE_INFINITY;
     const { suspect, guilty, careful, trialAt } = this.evidence;
     if (suspect && trialAt === undefined) this.beginTrial(suspect.name, waitOf(suspect));
     if (this.now < this.waitUntil) return 0;
@@ -93,7 +93,7 @@ export class CrashWatch implements DispatchGate {
 
   leased(worker: WorkerLeases, tasks: readonly Task[]): void {
     const [task] = tasks;
-    if (task?.feed !== this.run.feed) return;
+    if (task?.streamId !== this.run.streamId) return;
     const isCareful = this.evidence.careful > 0;
     if (!isCareful) this.watchUntil ??= this.now + WATCH_MS;
     if (this.isOver) return;
@@ -107,16 +107,16 @@ export class CrashWatch implements DispatchGate {
 
   finish(): number | undefined {
     const { dispatcher } = this.run;
-    const feed = dispatcher.streams.get(this.run.feed);
-    if (!feed) return undefined;
+    const stream = dispatcher.streams.get(this.run.streamId);
+    if (!stream) return undefined;
     this.save();
     const { length } = this.batches;
-    this.batches = this.batches.filter((batch) => this.keeps(batch, feed.parked));
+    this.batches = this.batches.filter((batch) => this.keeps(batch, stream.parked));
     if (this.evidence.careful <= 0 && this.evidence.suspect) this.acquit();
     // A task counts as running until its outcome is stored, which comes after this round. A huge result can kill too.
     if (this.batches.length < length) dispatcher.transaction();
     if (this.isOver && length === 0) this.leave();
-    if (feed.queue.size === 0) return undefined;
+    if (stream.queue.size === 0) return undefined;
     if (this.guilty) return this.now + BEAT_MS;
     if (this.now < this.waitUntil) return this.waitUntil;
     const [oldest] = this.batches;

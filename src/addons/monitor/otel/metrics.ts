@@ -64,10 +64,10 @@ export function meters(meter: Meter, pool: string, status: () => PoolStatus): { 
   };
   workers.addCallback(reportWorkers);
   let solvers: ReadonlyMap<StreamId, string> | undefined;
-  const attributesOf = (task: Task | undefined) => withSolver(task && solvers?.get(task.feed));
+  const attributesOf = (task: Task | undefined) => withSolver(task && solvers?.get(task.streamId));
   const observer: Observer = {
-    attached(ofFeeds) {
-      solvers = ofFeeds;
+    attached(byStream) {
+      solvers = byStream;
     },
     started(_worker, tasks, at) {
       const own = attributesOf(tasks[0]);

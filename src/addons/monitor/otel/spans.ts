@@ -17,7 +17,7 @@ interface Open {
  */
 export class Spans implements Observer {
   /** Contexts in which streams were opened, and in which unsettled calls were made. */
-  private readonly feeds = new Map<StreamId, Context>();
+  private readonly streams = new Map<StreamId, Context>();
   private readonly calls = new Map<string, Context>();
   private readonly open = new Map<Task, Open>();
   private solvers: ReadonlyMap<StreamId, string> | undefined;
@@ -35,13 +35,13 @@ export class Spans implements Observer {
     this.solvers = solvers;
   }
 
-  opened(feed: StreamId, isOfCalls?: boolean): void {
+  opened(streamId: StreamId, isOfCalls?: boolean): void {
     // Each `run()` call has a context of its own.
-    if (!isOfCalls) this.feeds.set(feed, context.active());
+    if (!isOfCalls) this.streams.set(streamId, context.active());
   }
 
-  called(feed: StreamId, index: number): void {
-    this.calls.set(`${feed}/${index}`, context.active());
+  called(streamId: StreamId, index: number): void {
+    this.calls.set(`${streamId}/${index}`, context.active());
   }
 
   started(worker: number, tasks: readonly Task[], at: number): void {
@@ -90,8 +90,8 @@ export class Spans implements Observer {
     }
   }
 
-  over(feed: StreamId): void {
-    this.feeds.delete(feed);
+  over(streamId: StreamId): void {
+    this.streams.delete(streamId);
   }
 
   /** Ends all open spans, because their outcome will not be reported any more. */
@@ -101,9 +101,9 @@ export class Spans implements Observer {
 
   private begin(workerId: number, tasks: readonly Task[], attributes: Attributes): void {
     const [first] = tasks as [Task];
-    const parent = this.calls.get(keyOf(first)) ?? this.feeds.get(first.feed) ?? ROOT_CONTEXT;
+    const parent = this.calls.get(keyOf(first)) ?? this.streams.get(first.streamId) ?? ROOT_CONTEXT;
     const all: Attributes = { 'rearguard.pool.name': this.pool, 'rearguard.worker.id': workerId, ...attributes };
-    const solver = this.solvers?.get(first.feed);
+    const solver = this.solvers?.get(first.streamId);
     if (solver) all['rearguard.solver.name'] = solver;
     const span = this.tracer.startSpan(`solve ${this.pool}${solver ? `/${solver}` : ''}`, { attributes: all }, parent);
     const carrier: Record<string, string> = {};
@@ -131,4 +131,4 @@ export class Spans implements Observer {
   }
 }
 
-const keyOf = ({ feed, index }: Task): string => `${feed}/${index}`;
+const keyOf = ({ streamId, index }: Task): string => `${streamId}/${index}`;
