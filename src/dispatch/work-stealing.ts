@@ -51,9 +51,9 @@ export function rebalance(state: DispatchState): boolean {
     }
     // A task that blocks its thread also delays those in the other slots, but only an idle worker is better for them.
     const kept = hasIdleWorker && !state.rateLimiter ? 1 : concurrency;
-    // A batch size that the user has chosen stands, unless the worker cannot go on.
-    const isFixed = state.options.batch !== 'auto' && !worker.isSuspended(concurrency);
-    if (worker.load <= kept || isFixed) continue;
+    // A batch stands if the user has chosen its size, or if no other worker can start before this one has exited.
+    const isFixed = state.options.batch !== 'auto' || (workers.length === 1 && !worker.isInService);
+    if (worker.load <= kept || (isFixed && !worker.isSuspended(concurrency))) continue;
     const dueAt = waitingSince(worker, kept) + MAX_WAIT_MS;
     if (dueAt > now) state.wakeBy(dueAt);
     else if (revoke(state, worker, worker.load - kept) > 0) return true;
