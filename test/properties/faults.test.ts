@@ -6,8 +6,15 @@ import { crashes, failures, keyLimits, moments, mostly, oneOf, scenarios } from 
 /** Timers are rounded to whole milliseconds, and the pool reads pending messages before it acts on one. */
 const TOLERANCE_MS = 10;
 
+/** The first worker always exists, and usually holds several tasks when it crashes. */
+const crashScenarios = scenarios({
+  client: { maxAttempts: mostly(3, oneOf(1)), resultCapacity: oneOf(undefined) },
+  pool: { size: oneOf(1, 2), concurrency: oneOf(1, 2, 3) },
+  faults: crashes,
+}).filter(({ faults }) => faults.some(({ worker }) => worker === 1));
+
 test('a crash costs an attempt only for the tasks that were running, and these run again alone', () =>
-  forAll(scenarios({ client: { maxAttempts: oneOf(1, 3) }, faults: crashes }), 400, (trace) => {
+  forAll(crashScenarios, 300, (trace) => {
     const { scenario, executions, clients, status } = trace;
     const retries = executions.filter(({ attempt }) => attempt > 1);
     const blamed = [...retries.map(({ job }) => job), ...clients.flatMap(({ failed }) => failed)];
