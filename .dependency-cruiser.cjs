@@ -29,7 +29,11 @@ module.exports = {
       path: '^(test|bench|examples|scripts|build|dist)/',
       pathNot: '^dist/report/',
     }),
-    forbid('no-dev-dependencies', SRC, { path: 'node_modules/', dependencyTypesNot: ['npm', 'npm-peer'] }),
+    // The package.json of this folder only sets the module type, and lists no dependencies.
+    forbid('no-dev-dependencies', outside(folders('platform/node/require-threads')), {
+      path: 'node_modules/',
+      dependencyTypesNot: ['npm', 'npm-peer'],
+    }),
 
     forbid('unlisted-folder', { path: '^src/.+/', pathNot: folders('base', 'addons', ...Object.keys(CORE)) }, {}),
     forbid('base-imports', { path: folders('base') }, outside(folders('base'))),

@@ -13,7 +13,7 @@ const FRAMEWORKS = [
     name: 'Next.js',
     folder: 'nextjs',
     from: 'next',
-    setting: 'none, with `() => new Worker(…)`',
+    setting: '`serverExternalPackages`, and `() => new Worker(…)`',
     development: 'yes, but restart it after edits of the worker file',
   },
   { name: 'NestJS', folder: 'nestjs', from: '@nestjs/core', setting: 'none' },
