@@ -3,7 +3,7 @@ import type { LeaseId, Task } from '../base/contract/task.js';
 import { NO_KEY } from '../base/task-marks.js';
 import { elapsedMs, type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
-import { DEFAULT_TIMEOUTS } from '../platform/default-timeouts.js';
+import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
 import type { DispatchState } from './dispatch-state.js';
 import { retryOrFail } from './outcomes.js';
 import { timeoutError } from './task-errors.js';
@@ -38,7 +38,7 @@ export class Watchdog {
 
   constructor(state: DispatchState) {
     this.state = state;
-    this.graceMs = state.options.grace ?? DEFAULT_TIMEOUTS.grace;
+    this.graceMs = state.options.grace ?? DEFAULT_GRACE_MS;
     this.cancelGraceMs = state.options.grace ?? CANCEL_GRACE_MS;
     this.hasRealWorkers = state.clock === wallClock;
     this.timer = new TimerQueue(this.hasRealWorkers ? fairClock : state.clock, () => state.post(() => this.check()));

@@ -16,7 +16,7 @@ import { cloneOption } from '../base/serialization/clone-option.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
-import { DEFAULT_TIMEOUTS } from '../platform/default-timeouts.js';
+import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
 import { FairClock } from '../platform/fair-clock.js';
 import { refusal } from '../platform/option-rules.js';
 import { timerScheduler } from '../platform/timer-scheduler.js';
@@ -56,7 +56,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   const open = threadLinks({
     ...linkConfig,
     spread,
-    abortTimeoutMs: Math.min(options.grace ?? DEFAULT_TIMEOUTS.grace, options.stopTimeout),
+    abortTimeoutMs: Math.min(options.grace ?? DEFAULT_GRACE_MS, options.stopTimeout),
     source: worker,
     thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
     startTimeout,

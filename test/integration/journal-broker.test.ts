@@ -33,7 +33,8 @@ function consumer(given: Options = {}, poolOptions: OpenPoolOptions = {}) {
     if (n === BAD) throw new Error('bad');
     return `${n}!`;
   };
-  const pool = openPool(inlineWorker(solve), { size: 1, ...poolOptions });
+  // These tests need messages in the queue, so prefetch must not follow the rate of completion.
+  const pool = openPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, ...poolOptions });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions, disk = DISK): Options => ({

@@ -23,7 +23,7 @@ const solver = (path: string, word: string): URL =>
 describe('a worker file', () => {
   const jobAt = (worker: string, journal: string) =>
     jobOf(
-      { crew: { worker: { kind: 'url', url: pathToFileURL(worker) } }, options: {} } as never,
+      { poolOptions: { worker: { kind: 'url', url: pathToFileURL(worker) } }, options: {} } as never,
       '',
       journal,
       journal,
