@@ -21,10 +21,27 @@ const DEBUGGER_POLL_MS = 1_000;
 /** Rounding can leave a remainder so small that the next check would come at the same time. */
 const EPSILON_MS = 0.001;
 
-type Running = readonly RunningLease[] | undefined;
+/** The leases that a worker is running, by their tags. They are unknown without shared memory. */
+type Running = ReadonlyMap<number, RunningLease> | undefined;
 
-const findLease = (running: Running, lease: LeaseId): RunningLease | undefined =>
-  running?.find(({ tag }) => tag === tagOf(lease));
+const findLease = (running: Running, lease: LeaseId): RunningLease | undefined => running?.get(tagOf(lease));
+
+/** What terminating a worker would mean for its tasks that were not aborted. */
+interface OtherTasks {
+  readonly canRerun: boolean;
+  readonly hasUnstarted: boolean;
+  /** The highest lease that may be running. */
+  readonly lastStarted: LeaseId | undefined;
+}
+
+function otherTasks(state: DispatchState, { tasks }: WorkerLeases, running: Running): OtherTasks {
+  const started = tasks.filter(({ lease }) => (running ? findLease(running, lease) : state.concurrency > 1));
+  return {
+    canRerun: tasks.every((task) => state.streamOf(task).canRerun(task)),
+    hasUnstarted: tasks.some(({ lease }) => !findLease(running, lease)),
+    lastStarted: started.at(-1)?.lease,
+  };
+}
 
 /** Fails attempts that exceed their timeout, and terminates workers that do not stop an aborted task. */
 export class Watchdog {
@@ -70,10 +87,12 @@ export class Watchdog {
 
   /** Returns why the worker must be terminated, if it must. */
   private checkWorker(worker: WorkerLeases): string | undefined {
-    const running = this.state.control.running(worker.id);
+    const leases = this.state.control.running(worker.id);
+    const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
+    const others = otherTasks(this.state, worker, running);
     let offense: string | undefined;
     for (const [lease, abandoned] of worker.abandoned)
-      offense ??= this.checkAbandoned(worker, lease, abandoned, running);
+      offense ??= this.checkAbandoned(worker, lease, abandoned, running, others);
     for (const task of [...worker.tasks])
       if (task.timeout !== undefined) offense ??= this.checkTask(worker, task, task.timeout, running);
     return offense;
@@ -86,7 +105,7 @@ export class Watchdog {
       state.checkTimeoutsBy(state.now + timeout);
       // If the worker runs nothing and yet does not start the task, something else blocks its thread.
       const limit = Math.max(timeout, this.graceMs);
-      const isStarved = running.length === 0 && this.hasElapsed(limit, Math.max(task.leasedAt, worker.lastFrameAt));
+      const isStarved = running.size === 0 && this.hasElapsed(limit, Math.max(task.leasedAt, worker.lastFrameAt));
       return isStarved && !this.isDebugging() ? `it did not begin a task within ${limit} ms` : undefined;
     }
     const ranMs = this.runTime(task.leasedAt, started);
@@ -106,11 +125,12 @@ export class Watchdog {
     lease: LeaseId,
     { task, leasedAt, at, cause }: AbandonedLease,
     running: Running,
+    others: OtherTasks,
   ): string | undefined {
     const { state, graceMs, cancelGraceMs } = this;
     const started = findLease(running, lease);
     const isQueued = running
-      ? !started && running.length > 0
+      ? !started && running.size > 0
       : (worker.tasks[state.concurrency - 1]?.lease ?? Infinity) < lease;
     if (isQueued || cause === 'cancel') state.checkTimeoutsBy(state.now + POLL_MS);
     // It is skipped in its turn, and the tasks before it have limits of their own.
@@ -128,37 +148,36 @@ export class Watchdog {
       return overdue(graceMs);
 
     // The shorter limits are not worth failing another task.
-    if (worker.tasks.some((other) => !state.streamOf(other).canRerun(other))) return undefined;
+    if (!others.canRerun) return undefined;
     const isUnabortable = started && worker.ignoresAbort && !worker.closable.has(lease);
     if (isUnabortable && this.hasElapsed(UNABORTABLE_GRACE_MS, since)) return 'its task was aborted';
     const isInTheWay =
-      cause === 'cancel' && this.delaysWork(worker, task, running) && this.isBlocked(worker, lease, running);
+      cause === 'cancel' && this.delaysWork(task, others) && this.isBlocked(worker, lease, running, others);
     return isInTheWay && this.hasElapsed(cancelGraceMs, since) ? overdue(cancelGraceMs) : undefined;
   }
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
-  private delaysWork(worker: WorkerLeases, cancelled: Task, running: Running): boolean {
+  private delaysWork(cancelled: Task, others: OtherTasks): boolean {
     const { state } = this;
     return (
       state.hasWaitingTask ||
       state.retryLines.size > 0 ||
-      worker.tasks.some(({ lease }) => !findLease(running, lease)) ||
+      others.hasUnstarted ||
       (cancelled.key !== NO_KEY && state.streams.get(cancelled.streamId)?.queue.awaitsKey?.(cancelled.key) === true)
     );
   }
 
   /** Terminating a worker repeats its other running tasks. So it must have none, or its event loop must be blocked. */
-  private isBlocked(worker: WorkerLeases, cancelled: LeaseId, running: Running): boolean {
+  private isBlocked(worker: WorkerLeases, cancelled: LeaseId, running: Running, { lastStarted }: OtherTasks): boolean {
     const { state } = this;
-    const others = worker.tasks.filter(({ lease }) => (running ? findLease(running, lease) : state.concurrency > 1));
-    if (others.length === 0) return true;
-    // A task that has started later may be the one that blocks.
-    if (running && others.some(({ lease }) => lease > cancelled)) return false;
+    if (lastStarted === undefined) return true;
     if (worker.pingedAt === undefined) {
       worker.pingedAt = state.now;
       state.control.send(worker.id, { type: 'return', count: 0 });
     }
-    return this.hasElapsed(Math.max(this.cancelGraceMs, POLL_MS), worker.pingedAt);
+    // A task that has started later may be the one that blocks, so it gets more time to finish.
+    const graceMs = running && lastStarted > cancelled ? this.graceMs : this.cancelGraceMs;
+    return this.hasElapsed(Math.max(graceMs, POLL_MS), worker.pingedAt);
   }
 
   /** Without shared memory, a task counts as started when it was sent. */

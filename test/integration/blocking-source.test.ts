@@ -22,6 +22,18 @@ describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isol
     expect(await pool.run(0, { solver: 'unblocked' })).toBe(1);
   });
 
+  it('is ended after its cancellation, although a later task runs beside it', async () => {
+    const options = { size: 1, concurrency: 2, isolation, stopTimeout: 600_000 };
+    await using pool = openPool(fixture('blocking-source.worker.mjs'), options);
+    const abort = new AbortController();
+    const onProgress = () => abort.abort('left');
+    const cancelled = pool.run(0, { solver: 'blockWhenJoined', onProgress, signal: abort.signal });
+    const later = pool.run(0, { solver: 'join' });
+    await expect(cancelled).rejects.toBe('left');
+    expect(await pool.run(0, { solver: 'unblocked' })).toBe(0);
+    await later;
+  });
+
   it('delivers its last progress report, although that was throttled', async () => {
     await using pool = open();
     const abort = new AbortController();
