@@ -16,6 +16,8 @@ const INITIAL_CREDIT = 16;
  * another task of the pool.
  */
 const DEADLOCK_MS = 1_000;
+/** The same while other consumers make progress. Their tasks may free a worker soon, but may also never end. */
+const PARTIAL_DEADLOCK_MS = 10_000;
 /** An ordered stream fails if breaking a deadlock would buffer more than this, and more than `resultBytes`. */
 const MAX_OVERRUN_BYTES = 256 * 2 ** 20;
 const BUFFER_ENTRY_BYTES = 32;
@@ -49,7 +51,8 @@ export function useCredit(state: DispatchState, task: Task, count: number): void
   task.streamed.received += count;
   task.streamed.delivered += count;
   stream.streaming.extraCredit -= used;
-  stream.streaming.activeAt = state.now;
+  // Results beyond the credit keep coming even if the consumer is stuck.
+  if (used > 0) stream.streaming.activeAt = state.now;
   stream.streaming.tasks.add(task);
   state.emitting.add(stream);
 }
@@ -106,7 +109,7 @@ export function resolveDeadlock(state: DispatchState): void {
     const next = retry?.streamId === stream.id ? retry : nextTask(state, stream);
     return next && isHead(stream, next);
   });
-  const presumedAt = Math.max(...[...emitting].map(({ streaming }) => (streaming as Streaming).activeAt)) + DEADLOCK_MS;
+  const presumedAt = deadlockPresumedAt(state);
   if (!headless && presumedAt > state.now) return state.wakeBy(presumedAt);
   if (state.control.addSpare()) return;
   if (state.deadlock === 'none') {
@@ -118,6 +121,13 @@ export function resolveDeadlock(state: DispatchState): void {
   if (headless) return overrunBuffer(state, headless);
   if (state.deadlock !== 'reported') warn(describeDeadlock(state));
   state.deadlock = 'reported';
+}
+
+function deadlockPresumedAt({ emitting, workers, slots, concurrency }: DispatchState): number {
+  const activeAt = [...emitting].map(({ streaming }) => (streaming as Streaming).activeAt).sort((a, b) => a - b);
+  // Each spare worker already stands in for one stalled stream.
+  const spares = Math.max(0, workers.length - slots / concurrency);
+  return Math.min((activeAt.at(-1) as number) + DEADLOCK_MS, (activeAt[spares] ?? Infinity) + PARTIAL_DEADLOCK_MS);
 }
 
 /** Frees a worker for the head of an ordered stream by letting the earliest running task exceed `resultCapacity`. */

@@ -218,7 +218,7 @@ export interface Streaming {
   extraCredit: number;
   /** Whether new tasks had the last turn at the result buffer. */
   newTasksWentFirst: boolean;
-  /** When a result last entered or left the result buffer. */
+  /** When a result last used credit or left the result buffer. */
   activeAt: number;
 }
 

@@ -160,7 +160,8 @@ export interface PoolOptions {
    * A task that streams its results keeps its worker while it waits for its consumer. The pool deadlocks if all workers
    * wait like that and the consumers need another task first, as with two stages on one pool. It presumes a deadlock
    * when a task needs a worker and none of those consumers has taken a result for one second, or at once if that task
-   * is the first of an `ordered` stream. It then starts one spare worker, like Java's `ForkJoinPool`.
+   * is the first of an `ordered` stream. If only some consumers have stalled, it waits ten seconds. It then starts one
+   * spare worker, like Java's `ForkJoinPool`.
    *
    * A spare worker runs `setup` like any other. New tasks start only while fewer than `size` workers are computing, and
    * the extra worker stops after `idleTimeout` without work (10 s if that is `Infinity`). At the limit, a process
@@ -265,7 +266,8 @@ export interface PoolOptions {
    * It applies after a `timeout`, and after a cancellation while the cancelled task blocks its worker and other work is
    * waiting. Otherwise a cancelled task has `stopTimeout`, within its own `timeout`.
    *
-   * Default: 1,000 after a timeout, and 250 after a cancellation.
+   * Default: 1,000 after a timeout, and 250 after a cancellation. With `concurrency`, it is 1,000 if a task that has
+   * started later may be the one that blocks.
    */
   readonly grace?: number | undefined;
   /**

@@ -1,9 +1,10 @@
 import { type OpenPoolOptions, openPool, type Pool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import { interval, take } from 'rxjs';
 import { expect, test } from 'vitest';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
-type Task = 'rows' | 'rows after a retry' | 'lookup';
+type Task = 'rows' | 'rows after a retry' | 'lookup' | 'ticks';
 const ROWS = [...Array(12).keys()];
 
 function* rows() {
@@ -17,6 +18,7 @@ const workerStarts = (options: OpenPoolOptions, use: (pool: Pool<Task, number>) 
     const worker = inlineWorker<Task, number>(
       (task, { attempt }) => {
         if (task === 'rows after a retry' && attempt === 1) throw new Error('try again');
+        if (task === 'ticks') return interval(100).pipe(take(100));
         return task === 'lookup' ? 0 : rows();
       },
       { setup: () => void starts.push(Date.now()) },
@@ -77,6 +79,23 @@ test.each<OpenPoolOptions>([{}, { batch: 4 }, { size: { min: 0, max: 1 } }])(
     expect(starts).toEqual([0, expect.closeTo(1_000, -2)]);
   },
 );
+
+test('an Observable that keeps emitting does not hide a deadlock', async () => {
+  const starts = await workerStarts({}, async (pool) => {
+    for await (const _ of pool.iterate(['ticks'], { resultCapacity: 4 })) await pool.run('lookup');
+  });
+  expect(starts[1]).toBeLessThan(2_000);
+});
+
+test('a long stream on another worker hides a deadlock for ten seconds at most', async () => {
+  const starts = await workerStarts({ size: 2 }, async (pool) => {
+    const readTicks = async () => {
+      for await (const _ of pool.iterate(['ticks'], { resultCapacity: 4 })) await wait(500);
+    };
+    await Promise.all([readTicks(), read(pool, ['rows'], () => pool.run('lookup'))]);
+  });
+  expect(starts).toEqual([0, 0, expect.closeTo(10_000, -2)]);
+});
 
 test('the head of an ordered stream gets a spare at once', async () => {
   const options = { ordered: true, retry: { attempts: 2, delay: 100 } };
