@@ -34,7 +34,7 @@ function consumer(given: Options = {}, poolOptions: OpenPoolOptions = {}) {
     return `${n}!`;
   };
   // These tests need messages in the queue, so prefetch must not follow the rate of completion.
-  const pool = openPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, ...poolOptions });
+  const pool = openPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, queueBytes: Infinity, ...poolOptions });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions, disk = DISK): Options => ({
