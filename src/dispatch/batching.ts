@@ -44,6 +44,13 @@ export function recordRunTime(state: DispatchState, stream: TaskStream, ranMs: n
   stream.batchSize = Math.max(1, Math.floor(Math.min(limit, MAX_BATCH_SIZE, 2 * stream.batchSize)));
 }
 
+/**
+ * Whether a call should wait for the other calls of this turn, to share their message. As in Nagle's algorithm, it does
+ * so only while earlier calls are unanswered, and only if it is tiny or no worker could start it.
+ */
+export const shouldCoalesce = (state: DispatchState, { batchSize, inFlight, taskMs = Infinity }: TaskStream): boolean =>
+  batchSize > 1 && inFlight > 0 && (taskMs < MIN_BATCH_MS || !state.hasFreeSlot);
+
 /** Whether tasks of a stream may wait inside a worker, which hides the message round trip. */
 function allowsPrefetch(state: DispatchState, stream: TaskStream): boolean {
   const { batch } = state.options;

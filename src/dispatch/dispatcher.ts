@@ -8,6 +8,7 @@ import type { RunningLease } from '../base/wire/shared-lease-state.js';
 import type { UpFrame } from '../base/wire/worker-frames.js';
 import type { Loss } from '../workers/link/link.js';
 import { demand } from './backpressure.js';
+import { shouldCoalesce } from './batching.js';
 import { type DispatchGate, DispatchState } from './dispatch-state.js';
 import { assignTasks, updateReadiness } from './load-balancer.js';
 import { onOutcomes, onParts, onProgress, onWorkerGone } from './outcomes.js';
@@ -133,9 +134,9 @@ export class Dispatcher {
     const { state } = this;
     const stream = state.streams.get(id);
     if (!stream?.acceptsTasks) return;
-    if (this.isRunning || stream.batchSize === 1 || stream.inFlight === 0 || state.hasFreeSlot)
+    if (this.isRunning || !shouldCoalesce(state, stream))
       return this.update(id, () => stream.acceptsTasks && enqueueCall(state, stream, value, settings));
-    // No worker could start the task now, so the calls of this turn can share a round and a message.
+    // The calls of this turn share one round.
     state.now = state.clock.now();
     enqueueCall(state, state.touch(stream), value, settings);
     this.deferredRound ??= Promise.resolve().then(() => {
