@@ -325,13 +325,21 @@ export class Dispatcher {
     });
   }
 
+  private get needsRound(): boolean {
+ return this.inputs.length > 0 || this.state.dirty.length > 0;
+}
+
   private post(input: () => void): void {
     const { state } = this;
     this.inputs.push(input);
     if (this.isRunning) return;
     this.isRunning = true;
     try {
-      while (this.inputs.length > 0 || state.dirty.length > 0) this.runRound();
+      do {
+        this.runRound();
+        // Tasks are taken from other workers only when the sources have had their chance to fill the idle ones.
+        if (!this.needsRound) rebalance(state);
+      } while (this.needsRound);
     } finally {
       this.isRunning = false;
     }
@@ -357,7 +365,7 @@ export class Dispatcher {
     do {
       for (const stream of state.dirty) this.prepare(stream);
       assignTasks(state);
-    } while (this.grantLeftoverCredit() || rebalance(state));
+    } while (this.grantLeftoverCredit());
     if (state.emitting.size > 0) resolveDeadlock(state);
     else state.deadlock = 'none';
     if (state.retryLines.size > 0) scheduleRetryRelease(state);

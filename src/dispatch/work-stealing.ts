@@ -1,5 +1,6 @@
 // Batches are sized by an estimate. When it is wrong, unstarted tasks are revoked and return to their queue.
 
+import { noop } from 'rxjs';
 import type { LeaseId } from '../base/contract/task.js';
 import { BATCH_MS } from './batching.js';
 import type { DispatchState } from './dispatch-state.js';
@@ -32,10 +33,10 @@ export function onReturned(state: DispatchState, worker: WorkerLeases, leases: r
   }
 }
 
-/** Revokes tasks that an idle worker could run, or that have waited too long. Returns whether any were requeued. */
-export function rebalance(state: DispatchState): boolean {
+/** Revokes tasks that an idle worker could run, or that have waited too long. */
+export function rebalance(state: DispatchState): void {
   const { workers, concurrency, now } = state;
-  if (!workers.some(mayHaveUnstarted)) return false;
+  if (!workers.some(mayHaveUnstarted)) return;
   const hasThief = state.ready.size === 0 && !state.isPaused && !state.hasSpares && state.hasFreeSlot;
   const hasIdleWorker = concurrency > 1 && workers.some(({ load }) => load === 0);
   for (const worker of workers) {
@@ -46,7 +47,7 @@ export function rebalance(state: DispatchState): boolean {
         waiting * worker.taskMs >= MIN_STEAL_MS ? now : waitingSince(worker, concurrency) + MAX_WAIT_BESIDE_IDLE_MS;
       if (dueAt > now) state.wakeBy(dueAt);
       // Without shared memory, each request costs a round trip, so all are taken at once.
-      else if (revoke(state, worker, state.sharesMemory ? Math.ceil(waiting / 2) : waiting) > 0) return true;
+      else if (revoke(state, worker, state.sharesMemory ? Math.ceil(waiting / 2) : waiting) > 0) return state.post(noop);
       continue;
     }
     // A task that blocks its thread also delays those in the other slots, but only an idle worker is better for them.
@@ -56,9 +57,8 @@ export function rebalance(state: DispatchState): boolean {
     if (worker.load <= kept || (isFixed && !worker.isSuspended(concurrency))) continue;
     const dueAt = waitingSince(worker, kept) + MAX_WAIT_MS;
     if (dueAt > now) state.wakeBy(dueAt);
-    else if (revoke(state, worker, worker.load - kept) > 0) return true;
+    else if (revoke(state, worker, worker.load - kept) > 0) return state.post(noop);
   }
-  return false;
 }
 
 const mayHaveUnstarted = ({ load, startedBelow, nextLease, phase }: WorkerLeases): boolean =>
