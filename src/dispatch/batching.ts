@@ -13,7 +13,9 @@ import { movingSize, type TaskStream } from './task-stream.js';
 import { awaitsCredit, type WorkerLeases } from './worker-leases.js';
 
 /** Target running time of a batch: long enough to amortize its message, and too short for a person to notice. */
-export const BATCH_MS = 8;
+const BATCH_MS = 8;
+/** The same while one stream has the pool to itself, so that no other work waits behind its batches. */
+const UNCONTENDED_BATCH_MS = 16;
 /** The same without shared memory, where tasks cannot be revoked from behind one that blocks its thread. */
 const IRREVOCABLE_BATCH_MS = 2;
 /** Less work than this is not worth splitting among workers. */
@@ -23,7 +25,15 @@ const MAX_BATCH_SIZE = 1024;
 /** Number of measured tasks that weigh as much as all tasks before them. */
 const SMOOTHING_TASKS = 32;
 
-const targetMs = ({ sharesMemory }: DispatchState): number => (sharesMemory ? BATCH_MS : IRREVOCABLE_BATCH_MS);
+function targetMs({ sharesMemory, streams, callStreams }: DispatchState): number {
+  if (!sharesMemory) return IRREVOCABLE_BATCH_MS;
+  return streams.size === 1 && callStreams.length === 0 ? UNCONTENDED_BATCH_MS : BATCH_MS;
+}
+
+/** How long the two batches of a worker are expected to take at most. */
+export const backlogMs = (state: DispatchState): number => 2 * Math.max(BATCH_MS, targetMs(state));
+
+const isShort = (state: DispatchState, taskMs = Infinity): boolean => taskMs < Math.min(BATCH_MS, targetMs(state));
 
 /** Updates the estimated running time of a task. The batch size follows it, and at most doubles, like TCP slow start. */
 export function recordRunTime(state: DispatchState, stream: TaskStream, ranMs: number, count: number): void {
@@ -56,7 +66,7 @@ function allowsPrefetch(state: DispatchState, stream: TaskStream): boolean {
   const { batch } = state.options;
   // A rate counts from when a task is sent. Without shared memory, so does a timeout.
   if (state.rateLimiter || stream.queue.startsAtOnce || (stream.hasTimeouts && !state.sharesMemory)) return false;
-  return (batch !== 'auto' && batch > 1) || (stream.taskMs ?? Infinity) < targetMs(state);
+  return (batch !== 'auto' && batch > 1) || isShort(state, stream.taskMs);
 }
 
 /** Whether a worker is expected to finish its tasks soon, so that more may wait behind them. */
@@ -64,8 +74,8 @@ export function canQueueIn(state: DispatchState, worker: WorkerLeases): boolean 
   if (worker.load === 0) return true;
   // New tasks must not overtake revoked ones, nor wait in a worker that may have to be terminated.
   if (worker.revocation !== 'none' || worker.abandoned.size > 0 || worker.isSuspended(state.concurrency)) return false;
-  const isShort = state.options.batch !== 'auto' || worker.taskMs < targetMs(state);
-  return isShort && state.now - worker.activeAt <= 2 * BATCH_MS;
+  const isOnTime = state.now - worker.activeAt <= backlogMs(state);
+  return isOnTime && (state.options.batch !== 'auto' || isShort(state, worker.taskMs));
 }
 
 /**

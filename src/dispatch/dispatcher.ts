@@ -326,8 +326,8 @@ export class Dispatcher {
   }
 
   private get needsRound(): boolean {
- return this.inputs.length > 0 || this.state.dirty.length > 0;
-}
+    return this.inputs.length > 0 || this.state.dirty.length > 0;
+  }
 
   private post(input: () => void): void {
     const { state } = this;

@@ -2,14 +2,12 @@
 
 import { noop } from 'rxjs';
 import type { LeaseId } from '../base/contract/task.js';
-import { BATCH_MS } from './batching.js';
+import { backlogMs } from './batching.js';
 import type { DispatchState } from './dispatch-state.js';
 import { endLease, requeue } from './task-lifecycle.js';
 import type { WorkerLeases } from './worker-leases.js';
 
-/** How long a task may wait in a worker. Two batches fit, even if the worker shares its core for a while. */
-const MAX_WAIT_MS = 4 * BATCH_MS;
-/** The same while another worker could start it. */
+/** How long a task may wait in a worker while another worker could start it. */
 const MAX_WAIT_BESIDE_IDLE_MS = 4;
 /** Less work than this would be done before another worker has received it. */
 const MIN_STEAL_MS = 1;
@@ -47,7 +45,8 @@ export function rebalance(state: DispatchState): void {
         waiting * worker.taskMs >= MIN_STEAL_MS ? now : waitingSince(worker, concurrency) + MAX_WAIT_BESIDE_IDLE_MS;
       if (dueAt > now) state.wakeBy(dueAt);
       // Without shared memory, each request costs a round trip, so all are taken at once.
-      else if (revoke(state, worker, state.sharesMemory ? Math.ceil(waiting / 2) : waiting) > 0) return state.post(noop);
+      else if (revoke(state, worker, state.sharesMemory ? Math.ceil(waiting / 2) : waiting) > 0)
+        return state.post(noop);
       continue;
     }
     // A task that blocks its thread also delays those in the other slots, but only an idle worker is better for them.
@@ -55,7 +54,8 @@ export function rebalance(state: DispatchState): void {
     // A batch stands if the user has chosen its size, or if no other worker can start before this one has exited.
     const isFixed = state.options.batch !== 'auto' || (workers.length === 1 && !worker.isInService);
     if (worker.load <= kept || (isFixed && !worker.isSuspended(concurrency))) continue;
-    const dueAt = waitingSince(worker, kept) + MAX_WAIT_MS;
+    // The margin is for a worker that shares its core for a while.
+    const dueAt = waitingSince(worker, kept) + 2 * backlogMs(state);
     if (dueAt > now) state.wakeBy(dueAt);
     else if (revoke(state, worker, worker.load - kept) > 0) return state.post(noop);
   }

@@ -148,7 +148,8 @@ export interface PoolOptions {
    * the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
    *
    * With `size: 1` and the default `concurrency`, tasks run one at a time. A spare worker starts beyond `size` only when
-   * the pool would otherwise deadlock, which takes tasks that stream their results: see `spareWorkers`.
+   * the pool would otherwise deadlock, which only tasks that stream their results can cause. A consumer that reads
+   * nothing for a second, while another task needs its worker, counts as a deadlock: see `spareWorkers`.
    *
    * Default: one for each processor. That is `os.availableParallelism()`, or the CPU limit of the
    * container, rounded up, if that is lower. In browsers: `navigator.hardwareConcurrency`.
@@ -205,7 +206,7 @@ export interface PoolOptions {
   readonly queueBytes?: number | undefined;
   /**
    * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds about 8 ms of
-   * work. Apart from speed, no program can tell that from tasks that
+   * work, or 16 ms while one stream has the pool to itself. Apart from speed, no program can tell that from tasks that
    * travel alone. Default `'auto'`.
    */
   readonly batch?: 'auto' | number | undefined;
