@@ -72,11 +72,11 @@ export class Watchdog {
     state.checkTimeoutsAt = Infinity;
     this.unresponsive = new Set();
     for (const worker of state.workers) {
-      const offense = worker.load > 0 && worker.phase !== 'terminating' && this.checkWorker(worker);
-      if (!offense) continue;
+      const violation = worker.load > 0 && worker.phase !== 'terminating' && this.checkWorker(worker);
+      if (!violation) continue;
       if (unresponsive.has(worker)) {
         worker.phase = 'terminating';
-        state.effects.push(() => state.control.terminateWorker(worker.id, `was ended by force: ${offense}`));
+        state.effects.push(() => state.control.terminateWorker(worker.id, `was ended by force: ${violation}`));
       } else {
         // If it was the main thread that was slow, the answer is waiting, and is received before a second check.
         this.unresponsive.add(worker);
@@ -90,12 +90,12 @@ export class Watchdog {
     const leases = this.state.control.running(worker.id);
     const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
     const others = otherTasks(this.state, worker, running);
-    let offense: string | undefined;
+    let violation: string | undefined;
     for (const [lease, abandoned] of worker.abandoned)
-      offense ??= this.checkAbandoned(worker, lease, abandoned, running, others);
+      violation ??= this.checkAbandoned(worker, lease, abandoned, running, others);
     for (const task of [...worker.tasks])
-      if (task.timeout !== undefined) offense ??= this.checkTask(worker, task, task.timeout, running);
-    return offense;
+      if (task.timeout !== undefined) violation ??= this.checkTask(worker, task, task.timeout, running);
+    return violation;
   }
 
   private checkTask(worker: WorkerLeases, task: Task, timeout: number, running: Running): string | undefined {

@@ -62,7 +62,9 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
   }),
   'the reader of `transform`': (hang) => ({
     pull(pool, options) {
-      const reader = ReadableStream.from(counted(Infinity)).pipeThrough(pool.transform(options)).getReader();
+      let next = 0;
+      const tasks = new ReadableStream<number>({ pull: (controller) => controller.enqueue(next++) });
+      const reader = tasks.pipeThrough(pool.transform(options)).getReader();
       reader.read().then(hang, () => undefined);
       return () => reader.cancel();
     },
