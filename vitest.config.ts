@@ -14,7 +14,7 @@ export const alias = [
   { find: /^#platform$/, replacement: at('src/platform/node/node-main.ts') },
   { find: /^#inline$/, replacement: at('src/workers/link/inline/eager-inline.ts') },
   { find: /^#node-option-rules$/, replacement: at('src/pool/options/node-option-rules.ts') },
-  { find: /^#option-hints$/, replacement: at('src/pool/options/option-hints.ts') },
+  { find: /^#development$/, replacement: at('src/base/development.ts') },
   { find: /^#opentelemetry$/, replacement: at('src/addons/monitor/otel/installed-api.ts') },
   { find: /^#nats-client$/, replacement: at('src/addons/nats/client/installed-client.ts') },
   { find: /^#nats-jetstream$/, replacement: at('src/addons/nats/client/installed-jetstream.ts') },

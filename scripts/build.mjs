@@ -1,6 +1,6 @@
 // The build: `npm run build`. Each object below is a Rolldown configuration. See "The package" in docs/internals/decisions.md.
 import { cpSync, readFileSync, rmSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { build } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 import { includeExamples, typesForImport } from './bundling/declarations.mjs';
@@ -61,6 +61,19 @@ const REPORT_PAGE = {
 /** The files that require threads.js must remain CommonJS. They are copied beside the ES modules that import them. */
 const REQUIRE_THREADS = /^\.\/require-threads\//;
 
+/** Pages and their workers. Each module stays a file, because bundlers drop unused files far more reliably than unused code. */
+const browserBuild = (dir, development) => ({
+  ...COMMON,
+  input: sources(['index', 'worker', 'testing', 'otel', 'threads']),
+  platform: 'neutral',
+  tsconfig: 'scripts/bundling/tsconfig.browser.json',
+  plugins: [
+    { name: 'development', resolveId: { filter: { id: /^#development$/ }, handler: () => resolve(development) } },
+  ],
+  external: [...PACKAGES, '#opentelemetry'],
+  output: { ...READABLE, dir, preserveModules: true, paths: { '#opentelemetry': '@opentelemetry/api' } },
+});
+
 const PACKAGE = [
   // Node, Bun, Deno, and tools that bundle for them. It is one build, so what one entry point makes is known to the others.
   {
@@ -96,20 +109,8 @@ const PACKAGE = [
   { ...NODE, input: MAIN_ENTRIES, output: { ...COMMONJS, codeSplitting: MAIN_CHUNKS } },
   { ...NODE, input: sources(['worker']), output: { ...COMMONJS, chunkFileNames: 'chunks/worker-[name].cjs' } },
 
-  // Pages and their workers.
-  {
-    ...COMMON,
-    input: sources(['index', 'worker', 'testing', 'otel', 'threads']),
-    platform: 'neutral',
-    tsconfig: 'scripts/bundling/tsconfig.browser.json',
-    external: [...PACKAGES, '#opentelemetry'],
-    output: {
-      ...READABLE,
-      dir: 'dist/browser',
-      chunkFileNames: 'chunks/[name].js',
-      paths: { '#opentelemetry': '@opentelemetry/api' },
-    },
-  },
+  browserBuild('dist/browser', 'src/base/production.ts'),
+  browserBuild('dist/browser-development', 'src/base/development.ts'),
 
   // Declarations. They are CommonJS, because ES modules may import these, but not the other way round.
   {

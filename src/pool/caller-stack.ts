@@ -1,3 +1,4 @@
+import { DEVELOPMENT } from '#development';
 import { RearguardError } from '../base/errors/error-classes.js';
 
 /** Recording a stack is the most expensive step of a call apart from its message, so it is rate-limited. */
@@ -26,7 +27,7 @@ const needsCaller = (error: unknown, signal: AbortSignal | undefined): error is 
  * message handler, and say nothing.
  */
 export function nameCaller(error: unknown, origin: Error, signal: AbortSignal | undefined): unknown {
-  if (!needsCaller(error, signal) || typeof origin.stack !== 'string') return error;
+  if (!DEVELOPMENT || !needsCaller(error, signal) || typeof origin.stack !== 'string') return error;
   named.add(error);
   // Only V8 begins a stack with the name and the message.
   const stack = origin.stack.replace(/^Error.*/, () => String(error));
@@ -49,7 +50,7 @@ export interface Caller {
  */
 export function rejectCaller({ origin, signal, resolve, reject }: Caller, error: unknown): void {
   if (origin) return reject(nameCaller(error, origin, signal));
-  if (!needsCaller(error, signal)) return reject(error);
+  if (!DEVELOPMENT || !needsCaller(error, signal)) return reject(error);
   named.add(error);
   Promise.resolve()
     .then(() => {

@@ -1,6 +1,7 @@
 // `pool.run()`: single tasks with a promise each. This is a hot path, so a call involves no Observable.
 
 import { type Observable, type SchedulerLike, startWith, takeWhile, tap } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import { captureContext } from '#platform';
 import type { FailedAttempt } from '../base/contract/outcome.js';
 import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
@@ -175,7 +176,7 @@ class CallStream implements StreamHandlers {
     this.pool = pool;
     this.owner = owner;
     this.solver = solver;
-    this.reuse = options.checkClones ? new ReuseWatch() : undefined;
+    this.reuse = DEVELOPMENT && options.checkClones ? new ReuseWatch() : undefined;
     dispatcher.open(
       {
         id: this.id,

@@ -1,4 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import { inlineLinks } from '#inline';
 import {
   afterPendingEvents,
@@ -43,7 +44,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   const setupData = cloneOption('setupData', options.setupData, rules, serializer);
   const linkConfig = { concurrency, setupData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
   if (worker.kind === 'inline') {
-    if (worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
+    if (DEVELOPMENT && worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
     const { faults, links = inlineLinks } = worker;
     // A bare function has no place to name the serializer.
     const hooks = worker.isBare ? { serializer } : worker.hooks;

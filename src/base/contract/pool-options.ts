@@ -362,8 +362,8 @@ export interface PoolOptions {
    * 10,000 values of each task or result are checked. An array of more than 64 elements is skipped if its first, middle
    * and last element are primitive.
    *
-   * Default: warn once per pool. The value is still sent. Nothing is checked if `NODE_ENV` is `production`, or in
-   * browsers if the bundler does not set it.
+   * Default: warn once per pool. The value is still sent. In Node, the default is `false` if `NODE_ENV` is
+   * `production`. In browsers, the check exists only under the `development` export condition, whatever this option says.
    */
   readonly checkClones?: boolean | undefined;
 }

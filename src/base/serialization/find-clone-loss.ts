@@ -1,3 +1,4 @@
+import { DEVELOPMENT } from '#development';
 import type { TransferList } from '../contract/transfer-list.js';
 import {
   below,
@@ -48,7 +49,7 @@ export function findCloneLoss(
   moved?: TransferList,
   limit: number = MAX_VALUES,
 ): CloneFault | undefined {
-  if (!isObject(value)) return undefined;
+  if (!DEVELOPMENT || !isObject(value)) return undefined;
   try {
     return new Walk(moved, limit).look(value, 0);
   } catch {

@@ -1,5 +1,4 @@
-// @ts-expect-error: threads.js has types only for `require`.
-import { registerSerializer, spawn, Thread, Transfer } from 'threads';
+import { DEVELOPMENT } from '#development';
 import type { LeaseId } from '../../base/contract/task.js';
 import { clearTimeout, setTimeout, unfaked } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
@@ -19,7 +18,6 @@ import type { carriers as carriersInNode } from '../node/worker-isolation.js';
 import type { OpenChannels, RawThread, Signals, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { postWithTransfer } from '../post-with-transfer.js';
 import { type Notice, noticeOf, POOL_HELLO } from '../thread-notices.js';
-import { bypassSerializers, type Threads } from '../threads-js/threads-api.js';
 import { warnOnce } from './console-warnings.js';
 
 interface ErrorEvent {
@@ -38,7 +36,6 @@ declare const navigator: {
   readonly hardwareConcurrency?: number;
   readonly locks?: { request(name: string, options: { signal: AbortSignal }, held: () => void): Promise<void> };
 };
-declare const process: { readonly env: { readonly NODE_ENV?: string } };
 declare const Worker: new (url: URL, options: object) => BrowserWorker;
 
 /** Time between two hails. */
@@ -50,15 +47,8 @@ export const workerProtocols: readonly string[] = ['http:', 'https:', 'blob:', '
 /** Default number of workers: the number of processors that the browser reports, or else 4. */
 export const defaultSize = (): number => navigator.hardwareConcurrency ?? 4;
 
-/** Whether the bundler has set `NODE_ENV` to something other than production. False without a bundler. */
-export const isDevelopment = (): boolean => {
-  try {
-    // Bundlers replace exactly this expression.
-    return process.env.NODE_ENV !== 'production';
-  } catch {
-    return false;
-  }
-};
+/** Whether the bundler has resolved the package with the `development` condition. */
+export const isDevelopment = (): boolean => DEVELOPMENT;
 
 /** Does nothing: browsers have no async context. */
 export const captureContext = (): (<R>(work: () => R) => R) => (work) => work();
@@ -87,6 +77,7 @@ export const afterThreadPoolWork = (then: () => void): void => then();
 export const compileRecord = undefined;
 
 export { warn, warnOnce } from './console-warnings.js';
+export { loadThreads } from './load-threads.js';
 export { noticeWorkers } from './notice-workers.js';
 
 /** How `bundleWorkers` marks the URL of a file that webpack or Rspack made: `type` is `undefined` if the file is no ES module. */
@@ -178,12 +169,6 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     keepProcessAlive: () => undefined,
   };
 }
-
-let threads: Threads | undefined;
-
-/** Returns threads.js. */
-export const loadThreads = (): Threads =>
-  (threads ??= bypassSerializers<Threads>({ registerSerializer, spawn, Thread, Transfer }));
 
 /** Changes nothing: browsers deliver each message in a task of its own. */
 export const paceMessages = (events: ThreadEvents): ThreadEvents => events;

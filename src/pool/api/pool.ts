@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { lastValueFrom, type Observable, toArray } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import type { LogLine } from '../../base/contract/log-line.js';
 import type {
   Choice,
@@ -208,7 +209,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     task: TaskFor<T, S, N>,
     options?: TaskOptions<TaskFor<T, S, N>> & Choice<S, N> & Named<TaskOptions>,
   ): Promise<ResultFor<R, S, N>> {
-    const origin = mayRecordStack() ? new Error() : undefined;
+    const origin = DEVELOPMENT && mayRecordStack() ? new Error() : undefined;
     try {
       const checked = options === undefined ? NO_OPTIONS : checkCallOptions(options);
       return this.core.parts.calls.run(task, checked, origin) as Promise<ResultFor<R, S, N>>;

@@ -1,4 +1,5 @@
 import { type Observable, type OperatorFunction, type Subscriber, Subscription } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import { warnOnce } from '#platform';
 import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
 import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/contract/pool-options.js';
@@ -104,7 +105,7 @@ export function solveWith<
       const pool$ = createPool();
       // `retry` and `repeat` subscribe to the same Observable again, which is not a pool per value.
       const sink = sinkOf(subscriber);
-      if (!latestSubscribers.get(sink)?.closed) warnOfPoolPerValue(solver, subscriber, pool$);
+      if (DEVELOPMENT && !latestSubscribers.get(sink)?.closed) warnOfPoolPerValue(solver, subscriber, pool$);
       latestSubscribers.set(sink, subscriber);
       asGiven(given as StartOptions).onStart?.call(given, pool$);
       return pool$.subscribe(subscriber);

@@ -1,4 +1,4 @@
-import { optionHint } from '#option-hints';
+import { DEVELOPMENT } from '#development';
 import { closestName } from '#platform';
 import type {
   CloseOptions,
@@ -14,6 +14,7 @@ import { bareObject } from '../../base/interop/pollution.js';
 import { checkAll, oneOf, or, type Rule, type Rules, refusal } from '../../platform/option-rules.js';
 import { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 import { rateRule } from './key-option-rules.js';
+import { optionHint } from './option-hints.js';
 import { type CheckedPoolOptions, callRules, poolRules, sizeRule } from './pool-option-rules.js';
 import {
   type CheckedSolveOptions,
@@ -26,6 +27,8 @@ import {
 export { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 export type { CheckedPoolOptions } from './pool-option-rules.js';
 export type { CheckedSolveOptions, CheckedTaskOptions } from './solve-option-rules.js';
+
+const hint = DEVELOPMENT ? optionHint : undefined;
 
 /** `WorkerPoolOptions` with their defaults. Can be used as `CheckedPoolOptions` and as `CheckedSolveOptions`. */
 export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
@@ -42,7 +45,7 @@ export function checkOpenPoolOptions(
   options: OpenPoolOptions | undefined,
   defaults: { size: number },
 ): CheckedPoolOptions {
-  return checkAll(options, { ...poolRules(defaults), ...callRules() }, optionHint);
+  return checkAll(options, { ...poolRules(defaults), ...callRules() }, hint);
 }
 
 /**
@@ -52,7 +55,7 @@ export function checkOpenPoolOptions(
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSolveOptions<T, R> {
-  return checkCombination(checkAll(options, solveRules<T, R>(), optionHint));
+  return checkCombination(checkAll(options, solveRules<T, R>(), hint));
 }
 
 /**
@@ -100,7 +103,7 @@ const TASK_RULES = /* @__PURE__ */ taskRules();
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOptions<T> {
-  return (checkPresentOptions(options) ?? checkAll(options, TASK_RULES, optionHint)) as CheckedTaskOptions<T>;
+  return (checkPresentOptions(options) ?? checkAll(options, TASK_RULES, hint)) as CheckedTaskOptions<T>;
 }
 
 /**
@@ -151,7 +154,7 @@ export function checkWorkerPoolOptions<T, R>(
     ...solveRules<T, R>(),
     ...moreRules,
   };
-  return checkCombination(checkAll(options, rules, optionHint));
+  return checkCombination(checkAll(options, rules, hint));
 }
 
 export const schedulerRule =
@@ -176,6 +179,6 @@ export function solverNameError(solver: string | undefined, names: readonly stri
   const all = names.filter(Boolean).join(', ');
   if (solver === undefined) return new OptionError('solver', solver, `solver is missing: give one of ${all}`);
   const near = closestName(solver, names);
-  const hint = near === undefined ? '' : `; did you mean "${near}"?`;
-  return new OptionError('solver', solver, `solver must be one of ${all}: got ${describeValue(solver)}${hint}`);
+  const suggestion = near === undefined ? '' : `; did you mean "${near}"?`;
+  return new OptionError('solver', solver, `solver must be one of ${all}: got ${describeValue(solver)}${suggestion}`);
 }

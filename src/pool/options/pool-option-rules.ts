@@ -1,3 +1,4 @@
+import { DEVELOPMENT } from '#development';
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment, warn } from '#platform';
 import type { OpenPoolOptions, PoolOptions, Recycle } from '../../base/contract/pool-options.js';
@@ -111,7 +112,7 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   setupData: (given) => given,
   serializer: serializerRule,
   checkClones: (given, option) =>
-    given === undefined ? isDevelopment() && new CloneWarning(warnOfCloneLoss) : flag(given, option),
+    given === undefined ? DEVELOPMENT && isDevelopment() && new CloneWarning(warnOfCloneLoss) : flag(given, option),
 });
 
 /** The rules for what an open pool has beyond that: the limits of its calls. */

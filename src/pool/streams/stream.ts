@@ -9,6 +9,7 @@ import {
   takeWhile,
   timer,
 } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
 import type { EarlyEnd, StopRequest, Supplier } from '../../base/contract/pipeline.js';
 import type { MemberState } from '../../base/contract/quorum.js';
@@ -137,7 +138,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
   open(): void {
     const { id, definition, destination, pool, state$ } = this;
     const { signal, solver } = definition.options;
-    const reuse = pool.sourceOptions.checkClones ? new ReuseWatch() : undefined;
+    const reuse = DEVELOPMENT && pool.sourceOptions.checkClones ? new ReuseWatch() : undefined;
     const rejection = abortedBy(signal) ?? pool.checkSolver(solver);
     if (rejection) this.cancel(rejection.error);
     else {

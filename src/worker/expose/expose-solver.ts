@@ -1,3 +1,4 @@
+import { DEVELOPMENT } from '#development';
 import {
   afterInitialOutput,
   afterMicrotasks,
@@ -72,7 +73,7 @@ function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: W
   const cache = new ReaderCache(compileRecord);
   wire.listen((message) => runtime.receive(unpackDown(message, cache)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
-  if (sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
+  if (DEVELOPMENT && sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
   const captured = captureOutput?.(module, welcome.logs, (output) => {
     wire.post(output);
     runtime.outputSent();

@@ -1,0 +1,11 @@
+// threads.js is CommonJS and cannot be tree-shaken. In a module of its own, it is bundled only if a page starts workers.
+
+// @ts-expect-error: threads.js has types only for `require`.
+import { registerSerializer, spawn, Thread, Transfer } from 'threads';
+import { bypassSerializers, type Threads } from '../threads-js/threads-api.js';
+
+let threads: Threads | undefined;
+
+/** Returns threads.js. */
+export const loadThreads = (): Threads =>
+  (threads ??= bypassSerializers<Threads>({ registerSerializer, spawn, Thread, Transfer }));
