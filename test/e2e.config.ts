@@ -10,7 +10,9 @@ export default defineConfig({
     ...tier('e2e', { setup: ['test/compat/install.mjs', 'test/support/nats/download.ts'], stuckMinutes: 30 }),
     maxWorkers: 3,
     projects: [
-      compatProject('chromium', { include: ['test/compat/browser/*.test.ts'] }),
+      compatProject('chromium', {
+        include: ['test/compat/browser/*.test.ts', 'test/compat/browser/engines/*.test.ts'],
+      }),
       compatProject('package'),
       sourceProject('nats', { include: ['test/nats/*.test.ts'], exclude: ['test/nats/chaos.test.ts'] }),
       compatProject('docs', { include: ['{test/compat/docs,docs/snippets}/**/*.test.ts'] }),

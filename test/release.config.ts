@@ -19,8 +19,12 @@ export default defineConfig({
       compatProject('addons'),
       compatProject('frameworks'),
       compatProject('firefox', {
-        include: ['test/compat/browser/{demo,example,scenarios}.test.ts'],
+        include: ['test/compat/browser/{demo,example,scenarios}.test.ts', 'test/compat/browser/engines/*.test.ts'],
         env: { TEST_BROWSER: 'firefox' },
+      }),
+      compatProject('webkit', {
+        include: ['test/compat/browser/engines/*.test.ts'],
+        env: { TEST_BROWSER: 'webkit' },
       }),
       compatProject('brokers'),
       compatProject('clients'),

@@ -25,12 +25,14 @@ const NEEDS = {
   frameworks: { packages: ['runtimes'], apps: APPS, system: ['linux', 'chromium'] },
   package: {},
   runtimes: { packages: ['runtimes'], system: ['linux'] },
+  webkit: { system: ['webkit'] },
 };
 
 /** Each returns what is wrong, or nothing. */
 const SYSTEM = {
   chromium: () => !findBrowser('chromium') && withoutBrowser('chromium'),
   firefox: () => !findBrowser('firefox') && withoutBrowser('firefox'),
+  webkit: () => !findBrowser('webkit') && withoutBrowser('webkit'),
   'redis-server': () => withoutProgram('redis-server', 'Redis'),
   'rabbitmq-server': () => !findRabbitMq() && withoutPackage('rabbitmq-server'),
   postgresql: () => !findPostgreSql() && withoutPackage('postgresql'),

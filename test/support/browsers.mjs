@@ -17,15 +17,21 @@ const BROWSERS = {
     elsewhere: '/Applications/Firefox.app/Contents/MacOS/firefox',
     debian: 'firefox-esr',
   },
+  webkit: {
+    title: 'WebKitWebDriver',
+    variable: 'WEBKIT_DRIVER_BIN',
+    names: ['WebKitWebDriver'],
+    debian: 'webkit2gtk-driver xvfb xauth',
+  },
 };
 
-/** Returns the path in CHROMIUM_BIN or FIREFOX_BIN, or else the first such browser on the PATH, or undefined if there is none. */
+/** Returns the path in CHROMIUM_BIN, FIREFOX_BIN or WEBKIT_DRIVER_BIN, or else the first such browser on the PATH, or undefined if there is none. */
 export function findBrowser(name, env = process.env) {
   const { variable, names, elsewhere } = BROWSERS[name];
   const folders = (env.PATH ?? '').split(delimiter);
   const candidates = env[variable]
     ? [env[variable]]
-    : [...names.flatMap((file) => folders.map((folder) => join(folder, file))), elsewhere];
+    : names.flatMap((file) => folders.map((folder) => join(folder, file))).concat(elsewhere ?? []);
   return candidates.find(isExecutable);
 }
 

@@ -5,9 +5,10 @@ import { findBrowser, withoutBrowser } from '../../support/browsers.mjs';
 const runnable = process.execPath;
 
 describe.each([
-  ['chromium', 'Chromium', 'CHROMIUM_BIN'],
-  ['firefox', 'Firefox', 'FIREFOX_BIN'],
-] as const)('%s', (name, title, variable) => {
+  ['chromium', 'Chromium', 'CHROMIUM_BIN', 'chromium'],
+  ['firefox', 'Firefox', 'FIREFOX_BIN', 'firefox-esr'],
+  ['webkit', 'WebKitWebDriver', 'WEBKIT_DRIVER_BIN', 'webkit2gtk-driver xvfb xauth'],
+] as const)('%s', (name, title, variable, packages) => {
   it(`is what ${variable} names, whatever the PATH holds`, () => {
     expect(findBrowser(name, { [variable]: runnable, PATH: '' })).toBe(runnable);
   });
@@ -16,7 +17,7 @@ describe.each([
     const env = { [variable]: '/there/is/none', PATH: process.env.PATH };
     expect(findBrowser(name, env)).toBeUndefined();
     expect(withoutBrowser(name, env)).toBe(
-      `${title} is needed, but ${variable} is /there/is/none, which cannot be run. Install it (Debian: apt-get install ${name === 'firefox' ? 'firefox-esr' : name}), or name another in ${variable}.`,
+      `${title} is needed, but ${variable} is /there/is/none, which cannot be run. Install it (Debian: apt-get install ${packages}), or name another in ${variable}.`,
     );
   });
 

@@ -6,7 +6,10 @@ import { build, createLogger, createServer, type InlineConfig, type Logger, prev
 export const ROOT: string = fileURLToPath(new URL('../../../..', import.meta.url));
 
 /** What makes a page cross-origin isolated, so that memory can be shared. */
-const ISOLATION = { 'Cross-Origin-Opener-Policy': 'same-origin', 'Cross-Origin-Embedder-Policy': 'require-corp' };
+export const ISOLATION = {
+  'Cross-Origin-Opener-Policy': 'same-origin',
+  'Cross-Origin-Embedder-Policy': 'require-corp',
+};
 
 /** A copy of the test's page with the built package among its `node_modules`, as a user has it. */
 export function installApp(name: string): string {

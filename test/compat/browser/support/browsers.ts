@@ -36,6 +36,7 @@ export async function startBrowser(name: BrowserName): Promise<Browser> {
 }
 
 function launch(name: BrowserName): Promise<Browser> {
+  if (name === 'webkit') throw new Error('Playwright cannot drive WebKitGTK: use startEngine()');
   const executablePath = findBrowser(name);
   if (!executablePath) throw new Error(withoutBrowser(name));
   if (name === 'chromium') {

@@ -1,0 +1,9 @@
+import { expect, test } from 'vitest';
+import { usePage } from '../support/page.js';
+
+const openPage = usePage<typeof import('./isolation/page.js')>('isolation');
+
+test.each([true, false])('a pool runs a task in a worker whose crossOriginIsolated is %s', async (isolated) => {
+  const page = await openPage({ isolated });
+  expect(await page.call('double', 21)).toEqual({ doubled: 42, isolated, sharesMemory: isolated });
+});
