@@ -1,5 +1,6 @@
 // Credit-based flow control for tasks that stream their results, and the deadlocks that it can cause.
 
+import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
 import type { StreamingProgress, Task } from '../base/contract/task.js';
 import { describeValue } from '../base/errors/describe-value.js';
@@ -119,7 +120,7 @@ export function resolveDeadlock(state: DispatchState): void {
   }
   if (suspended < workers.length) return;
   if (headless) return overrunBuffer(state, headless);
-  if (state.deadlock !== 'reported') warn(describeDeadlock(state));
+  if (DEVELOPMENT && state.deadlock !== 'reported') warn(describeDeadlock(state));
   state.deadlock = 'reported';
 }
 

@@ -10,6 +10,7 @@ import {
   take,
   timer,
 } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
 import type { Phase } from '../base/contract/pool-status.js';
 import { PoolClosedError, TeardownError } from '../base/errors/error-classes.js';
@@ -61,17 +62,7 @@ export class Shutdown {
 
   constructor(pool: PoolParts) {
     this.pool = pool;
-    const limit = Math.min(pool.options.stopTimeout + STALL_MARGIN_MS, LONGEST_MS);
-    const stalled$ = pool.changed$.pipe(
-      startWith(undefined),
-      switchMap(() => timer(limit, pool.clock)),
-    );
-    this.state$
-      .pipe(
-        switchMap(({ step, early, cancellation }) => (step === 'closing' && early && !cancellation ? stalled$ : EMPTY)),
-        take(1),
-      )
-      .subscribe(() => warn(stallWarning(limit, pool)));
+    if (DEVELOPMENT) warnOfStall(this.state$, pool);
   }
 
   get phase(): Phase {
@@ -163,6 +154,21 @@ function phaseOf({ step, failure, teardownError }: ShutdownState): Phase {
   if (failure) return 'failed';
   if (step === 'stopped') return teardownError ? 'failed' : 'stopped';
   return step === 'open' ? 'running' : 'draining';
+}
+
+/** Warns once if a pool that was told to close makes no progress. */
+function warnOfStall(state$: Observable<ShutdownState>, pool: PoolParts): void {
+  const limit = Math.min(pool.options.stopTimeout + STALL_MARGIN_MS, LONGEST_MS);
+  const stalled$ = pool.changed$.pipe(
+    startWith(undefined),
+    switchMap(() => timer(limit, pool.clock)),
+  );
+  state$
+    .pipe(
+      switchMap(({ step, early, cancellation }) => (step === 'closing' && early && !cancellation ? stalled$ : EMPTY)),
+      take(1),
+    )
+    .subscribe(() => warn(stallWarning(limit, pool)));
 }
 
 /** Describes what a closing pool waits for. */

@@ -1,16 +1,15 @@
 import type { InteropObservable, Observable } from 'rxjs';
-import type { DemandScheduler, ReadableStreamLike, Scheduler } from '../base/contract/scheduler.js';
+import { DEVELOPMENT } from '#development';
+import type { ReadableStreamLike, Scheduler } from '../base/contract/scheduler.js';
 import type { OpenSource, Overflow, SourceStartOptions } from '../base/contract/source.js';
-import type { ThreadScheduler } from '../base/contract/thread-scheduler.js';
+import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError, SourceError } from '../base/errors/error-classes.js';
 import { fromAsyncIterable } from './adapters/from-async-iterable.js';
-import { openDemand } from './adapters/from-demand.js';
 import { fromIterable } from './adapters/from-iterable.js';
 import { fromNodeReadable, type NodeReadable } from './adapters/from-node-readable.js';
 import { fromObservable, isAnyObservable } from './adapters/from-observable.js';
 import { fromReadableStream } from './adapters/from-readable-stream.js';
-import { openThread, type StartScheduler } from './adapters/from-thread.js';
-import { EMPTY_SOURCE, failedSource } from './source-lifecycle.js';
+import { ADAPTER, type Adapter, EMPTY_SOURCE, failedSource } from './source-lifecycle.js';
 
 /** A valid scheduler, ready to be opened. */
 export interface SchedulerSource<T> {
@@ -28,11 +27,10 @@ export interface SchedulerSource<T> {
  * fails.
  *
  * @param overflow - for Observables and `fromDemand`; default: an error at 256 MiB
- * @param start - starts the thread for `fromThread`
  * @throws OptionError: not a scheduler
  */
-export function sourceOf<T>(scheduler: Scheduler<T>, overflow?: Overflow, start?: StartScheduler): SchedulerSource<T> {
-  const openerOf = (given: unknown): OpenSource<T> | undefined => opener<T>(given, overflow, start);
+export function sourceOf<T>(scheduler: Scheduler<T>, overflow?: Overflow): SchedulerSource<T> {
+  const openerOf = (given: unknown): OpenSource<T> | undefined => opener<T>(given, overflow);
   if (typeof scheduler === 'function') return { open: fromFunction(scheduler, openerOf) };
   const open = openerOf(scheduler);
   if (open !== undefined) return { open };
@@ -91,18 +89,12 @@ function withoutDrops(sourceOptions: Partial<SourceStartOptions> = {}): Partial<
   return { ...sourceOptions, stage };
 }
 
-function opener<T>(
-  given: unknown,
-  overflow: Overflow | undefined,
-  start: StartScheduler | undefined,
-): OpenSource<T> | undefined {
+function opener<T>(given: unknown, overflow: Overflow | undefined): OpenSource<T> | undefined {
   switch (kindOf(given)) {
     case 'observable':
       return fromObservable(given as Observable<T> | InteropObservable<T>, overflow);
-    case 'demand':
-      return openDemand(given as DemandScheduler<T>, overflow);
-    case 'thread':
-      return openThread(given as ThreadScheduler<T>, start);
+    case 'adapted':
+      return (given as { [ADAPTER]: Adapter<T> })[ADAPTER](overflow);
     case 'readable stream':
       return fromReadableStream(given as ReadableStreamLike<T>);
     case 'node readable':
@@ -117,8 +109,7 @@ function opener<T>(
 }
 
 /** The kinds of schedulers, apart from a function that makes one. */
-type SchedulerKind =
-  'observable' | 'demand' | 'thread' | 'readable stream' | 'node readable' | 'async iterable' | 'iterable';
+type SchedulerKind = 'observable' | 'adapted' | 'readable stream' | 'node readable' | 'async iterable' | 'iterable';
 
 /** The kinds in words, for error messages. */
 const WANTED = 'an iterable, an async iterable, a web or Node stream, an Observable, fromDemand(…) or fromThread(…)';
@@ -137,11 +128,12 @@ function kindOf(given: unknown): SchedulerKind | undefined {
 /** Whether opening the scheduler has effects before any task is requested. */
 function isPushed(given: unknown): boolean {
   const kind = kindOf(given);
-  return kind === 'observable' || kind === 'demand' || kind === 'thread';
+  return kind === 'observable' || kind === 'adapted';
 }
 
 /** Describes a value that is not a scheduler, with advice if the intention can be guessed. */
 function describeGiven(given: unknown): string {
+  if (!DEVELOPMENT) return describeValue(given);
   if (given === null || given === undefined) return String(given);
   if (typeof given === 'string')
     return 'a string, which would be a task for each letter: split it, or put it in an array';
@@ -168,8 +160,7 @@ function describeGiven(given: unknown): string {
 // The order matters: a Node stream is async iterable as well, and so is a web stream, but not in every browser.
 function kindOfObject(given: object): SchedulerKind | undefined {
   if (isAnyObservable(given)) return 'observable';
-  if (has(given, 'fromDemand')) return 'demand';
-  if (Reflect.has(given, 'fromThread')) return 'thread';
+  if (has(given, ADAPTER)) return 'adapted';
   if (has(given, 'getReader')) return 'readable stream';
   if (has(given, Symbol.asyncIterator))
     return has(given, 'pipe') && has(given, 'destroy') && !has(given, 'handOverTicket')

@@ -1,7 +1,7 @@
 import { config, throwError } from 'rxjs';
 import { warn } from '#platform';
 import type { MemberState } from '../base/contract/quorum.js';
-import type { OpenSource, Source, SourceSink, Stage } from '../base/contract/source.js';
+import type { OpenSource, Overflow, Source, SourceSink, Stage } from '../base/contract/source.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
 import { SourceError } from '../base/errors/error-classes.js';
 import { isAbortError } from '../base/interop/abort-listeners.js';
@@ -9,6 +9,15 @@ import type { InContext } from '../results/result-sink.js';
 
 /** A source that was never started. */
 export const EMPTY_SOURCE: Source = { request() {}, close() {}, dropped: 0 };
+
+/** Registered, because a scheduler may come from another copy of the package than the pool. */
+export const ADAPTER: unique symbol = Symbol.for('rearguard.adapter');
+
+export type Adapter<T> = (overflow: Overflow | undefined) => OpenSource<T>;
+
+/** Attaches its adapter to a scheduler, so that only the programs that create such a scheduler bundle the adapter. */
+export const withAdapter = <S extends object, T>(scheduler: S, adapter: Adapter<T>): S =>
+  Object.assign(scheduler, { [ADAPTER]: adapter });
 
 /** Reports `error` to the sink and returns an empty source. */
 export function failedSource(sink: SourceSink<never>, error: unknown): Source {

@@ -13,6 +13,7 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import type { WorkerStatus } from '../base/contract/pool-status.js';
 import type { WorkerId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
@@ -298,7 +299,7 @@ export class Supervisor {
         return this.events$.next({ ...event, worker });
       case 'delayed':
         // A worker that retires because the pool has shrunk is not missed.
-        if (this.staying < this.target) this.warnOnce('delay', delayWarning(worker.id));
+        if (DEVELOPMENT && this.staying < this.target) this.warnOnce('delay', delayWarning(worker.id));
         return;
       case 'idle-timeout':
       case 'overdue':
@@ -309,7 +310,7 @@ export class Supervisor {
   }
 
   private onReady(worker: PoolWorker, frame: ReadyFrame): void {
-    this.warnOnce('memory', frame.memory && lowLimitWarning(this.config.recycle, frame.memory));
+    if (DEVELOPMENT) this.warnOnce('memory', frame.memory && lowLimitWarning(this.config.recycle, frame.memory));
     for (const message of this.broadcasts) worker.send({ type: 'broadcast', message });
     worker.state$.next('idle');
     const restored = this.isOpen ? this.breaker.recordReady(worker.slot) : [];

@@ -1,5 +1,4 @@
 import { isObservable } from 'rxjs';
-import { inlineScheduler } from '#inline';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource, Overflow, Source } from '../../base/contract/source.js';
 import type { StreamId } from '../../base/contract/task.js';
@@ -10,14 +9,11 @@ import { markTasks } from '../../base/task-marks.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import type { StreamConfig, StreamHandlers } from '../../dispatch/types.js';
-import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { refusal } from '../../platform/option-rules.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
-import type { StartScheduler } from '../../scheduler/adapters/from-thread.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
 import { isDropping } from '../../scheduler/overflow-buffer.js';
 import type { CheckedWorker } from '../../workers/check-worker.js';
-import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 import { keyRulesOf } from '../options/key-option-rules.js';
 
@@ -89,13 +85,8 @@ export function sourceFor<T>(scheduler: Scheduler<T>, overflow: Overflow | undef
   const own = (scheduler as { [SOURCE]?: OpenSource<T> } | undefined)?.[SOURCE];
   // An overflow strategy applies to what an Observable emits, so it has to be subscribed to.
   if (own && !(isDropping(overflow) && isObservable(scheduler))) return own;
-  return sourceOf<T>(scheduler, overflow, startScheduler).open;
+  return sourceOf<T>(scheduler, overflow).open;
 }
-
-const startScheduler: StartScheduler = (thread, data, sourceOptions, events) =>
-  thread.kind === 'inline'
-    ? inlineScheduler({ ...sourceOptions, ...thread, data, clock: rxjsClock }, events)
-    : schedulerThread({ ...sourceOptions, source: thread, data, clock: fairClock }, events);
 
 /** Derives the dispatcher's settings for a stream whose source is open. */
 export function dispatchConfig(

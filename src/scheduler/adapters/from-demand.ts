@@ -4,6 +4,7 @@ import type { OpenSource, Overflow } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
 import { rxjsClock } from '../../platform/clocks.js';
 import type { OverflowBuffer } from '../overflow-buffer.js';
+import { withAdapter } from '../source-lifecycle.js';
 import { isAnyObservable, openPushed, toObservable } from './from-observable.js';
 
 /**
@@ -40,7 +41,8 @@ import { isAnyObservable, openPushed, toObservable } from './from-observable.js'
  * {@includeCode ../../../docs/snippets/guides/demand.ts}
  */
 export function fromDemand<T>(project: (demand$: Observable<number>) => Observable<T>): DemandScheduler<T> {
-  return { fromDemand: project };
+  const scheduler = { fromDemand: project };
+  return withAdapter(scheduler, (overflow) => openDemand(scheduler, overflow));
 }
 
 /** Opens a scheduler made by `fromDemand`. Credits are sent as demand unless waiting values already cover them. */

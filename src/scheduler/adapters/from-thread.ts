@@ -1,3 +1,4 @@
+import { inlineScheduler } from '#inline';
 import { workerProtocols } from '#platform';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
@@ -17,11 +18,13 @@ import { decodeError } from '../../base/wire/decode-error.js';
 import type { SchedulerUpFrame } from '../../base/wire/scheduler-frames.js';
 import { canRead } from '../../base/wire/serializer-sample.js';
 import type { EncodedError } from '../../base/wire/worker-frames.js';
+import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { reading, refusal } from '../../platform/option-rules.js';
 import { checkWorkerUrl, isClass, suggestFactory, suggestUrl } from '../../workers/check-worker.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../../workers/link/scheduler-link.js';
-import { failedSource, reportReleaseError } from '../source-lifecycle.js';
+import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
+import { failedSource, reportReleaseError, withAdapter } from '../source-lifecycle.js';
 
 /** Starts a scheduler thread. Never calls `events` before it has returned. */
 export type StartScheduler = (
@@ -80,29 +83,35 @@ export function fromThread<T, D = unknown>(
   checkThread(worker, workerProtocols);
   const scheduler = { fromThread: worker, data: cloneOption('fromThread.data', data[0], {}) };
   const fault = findCloneLoss(data[0]);
-  if (fault) dataLosses.set(scheduler, describeLoss('fromThread.data', fault));
-  return scheduler;
+  const loss = fault && describeLoss('fromThread.data', fault);
+  return withAdapter(scheduler, () => openThread<T>(scheduler, startScheduler, loss));
 }
 
-/** What cloning changed in a scheduler's `data`. It is reported when a run starts, because `checkClones` is a pool option. */
-const dataLosses = new WeakMap<object, string>();
+const startScheduler: StartScheduler = (thread, data, sourceOptions, events) =>
+  thread.kind === 'inline'
+    ? inlineScheduler({ ...sourceOptions, ...thread, data, clock: rxjsClock }, events)
+    : schedulerThread({ ...sourceOptions, source: thread, data, clock: fairClock }, events);
 
-/** Opens a scheduler made by `fromThread`. */
-export function openThread<T>(scheduler: ThreadScheduler<T>, start: StartScheduler | undefined): OpenSource<T> {
-  const { fromThread: worker, data } = scheduler;
-  const loss = dataLosses.get(scheduler);
+/**
+ * Opens a scheduler made by `fromThread`.
+ *
+ * @param loss - what cloning changed in its `data`. It is reported when a run starts, because `checkClones` is a pool option.
+ */
+export function openThread<T>(
+  { fromThread: worker, data }: ThreadScheduler<T>,
+  start: StartScheduler,
+  loss?: string,
+): OpenSource<T> {
   const thread = checkThread(worker, workerProtocols);
   return (sink, sourceOptions) => {
     if (loss && sourceOptions?.checkClones === true)
       return failedSource(sink, new SourceError(`${loss} (checkClones): send plain data`));
     if (loss) warningOf(sourceOptions?.checkClones)?.report(loss);
-    return start
-      ? new ThreadSource(
-          sink,
-          (events) => start(thread, data, { ...DEFAULT_TIMEOUTS, ...sourceOptions }, events),
-          sourceOptions,
-        )
-      : failedSource(sink, new SourceError('nobody can start a thread for this scheduler'));
+    return new ThreadSource(
+      sink,
+      (events) => start(thread, data, { ...DEFAULT_TIMEOUTS, ...sourceOptions }, events),
+      sourceOptions,
+    );
   };
 }
 

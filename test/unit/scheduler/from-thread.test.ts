@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { OpenSource } from '../../../src/base/contract/source.js';
 import { OptionError, SourceError } from '../../../src/base/errors/error-classes.js';
-import { fromThread } from '../../../src/scheduler/adapters/from-thread.js';
+import { fromThread, openThread } from '../../../src/scheduler/adapters/from-thread.js';
 import { sourceOf } from '../../../src/scheduler/open-scheduler.js';
 import { exposeScheduler } from '../../../src/worker/expose/expose-scheduler.js';
 import { exposeSolver } from '../../../src/worker/expose/expose-solver.js';
@@ -15,7 +15,7 @@ const url = new URL('file:///tasks.worker.js');
 
 function opened(data?: unknown) {
   const thread = new FakeThread();
-  const { open } = sourceOf(fromThread<number>(url, data), undefined, thread.start);
+  const open = openThread(fromThread<number>(url, data), thread.start);
   const watched: OpenSource<number> = (sink, options) => {
     const source = open(sink, options);
     source.watch?.((state) => thread.states.push(state));
