@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build as esbuild } from 'esbuild';
 import ts from 'typescript';
-import { build } from 'vite';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { build, createServer } from 'vite';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ROOT } from '../../support/programs.js';
 import { npmEnvironment } from './user-environment.js';
 
@@ -106,7 +106,7 @@ describe('the package', () => {
     expect(needed.filter((path) => !packed.includes(path))).toEqual([]);
     const expected = [
       /^(LICENSE|package\.json|[A-Z]+\.md)$/,
-      /^dist\/(node|browser)\/.*\.js$/,
+      /^dist\/(node|browser|browser-development)\/.*\.js$/,
       /^dist\/commonjs\/.*\.cjs$/,
       /^dist\/types\/.*\.d\.c?ts$/,
       /^dist\/node\/(chunks\/)?require-threads\//,
@@ -316,7 +316,57 @@ describe.concurrent('a TypeScript consumer that checks its libraries', () => {
   });
 });
 
+/** Bundles some exports of the installed package for a page, without minifying them. */
+async function pageBundle(names: string, conditions: string[] = []): Promise<string | undefined> {
+  const stdin = { contents: `export { ${names} } from 'rearguard';`, resolveDir: home };
+  const { outputFiles } = await esbuild({
+    stdin,
+    conditions,
+    bundle: true,
+    write: false,
+    external: ['rxjs'],
+    format: 'esm',
+  });
+  return outputFiles[0]?.text;
+}
+
 describe('a browser bundle', () => {
+  test.each([
+    ['ThreadSource', 'fromThread', 'openPool, solveWith'],
+    ['openDemand', 'fromDemand', 'openPool, solveWith'],
+    ['PausableEmitter', 'pullFrom', 'openPool, solveWith'],
+    ['node_modules/threads/', 'workerPool', 'pullFrom, mapAsync'],
+    ['class Dispatcher|Dispatcher = class', 'workerPool', 'TaskError'],
+  ])('contains %s if it imports %s, but not for %s', async (code, needing, others) => {
+    expect(await pageBundle(needing)).toMatch(new RegExp(code));
+    expect(await pageBundle(others)).not.toMatch(new RegExp(code));
+  });
+
+  test('contains diagnostics only under the development condition', async () => {
+    const diagnostics = [
+      'REARGUARD_REUSED_TASK',
+      'REARGUARD_POOL_PER_VALUE',
+      'arrives as an empty object',
+      'STACKS_PER_SECOND',
+      'has made no progress',
+    ];
+    const foundIn = (bundle = '') => diagnostics.filter((text) => bundle.includes(text));
+    expect(foundIn(await pageBundle('openPool, solveWith', ['development']))).toEqual(diagnostics);
+    expect(foundIn(await pageBundle('openPool, solveWith'))).toEqual([]);
+  });
+
+  test("is the development build in Vite's development server", async () => {
+    const server = await createServer({
+      root: home,
+      configFile: false,
+      server: { ws: false, watch: null },
+      optimizeDeps: { noDiscovery: true },
+    });
+    onTestFinished(() => server.close());
+    const resolved = await server.environments.client.pluginContainer.resolveId('rearguard');
+    expect(resolved?.id).toContain('/dist/browser-development/');
+  });
+
   test.each([
     ['exposeSolver', 'SolverRuntime', 'SchedulerRuntime'],
     ['exposeScheduler', 'SchedulerRuntime', 'SolverRuntime'],
@@ -349,7 +399,7 @@ describe('a browser bundle', () => {
     });
     expect(wanted).toEqual([]);
     const platforms = modules.filter((id) => /rearguard\/dist\//.test(id));
-    expect(platforms.filter((id) => !id.includes('/dist/browser/'))).toEqual([]);
+    expect(platforms.filter((id) => !id.includes('/dist/browser'))).toEqual([]);
     expect(platforms).not.toEqual([]);
   });
 });
