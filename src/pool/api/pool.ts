@@ -90,6 +90,9 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     this.status$ = inOwnContext(statusStream(core));
     this.quorum$ = inOwnContext(core.parts.members.quorum$);
     this.logs$ = inOwnContext(core.logs$);
+    // WebKit has no `Symbol.asyncDispose`. There, a compiled `await using` looks for a polyfill or this registered symbol.
+    const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+    if (!(asyncDispose in this)) Object.defineProperty(this, asyncDispose, { value: () => this.close() });
   }
 
   /**
