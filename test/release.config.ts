@@ -23,7 +23,7 @@ export default defineConfig({
         env: { TEST_BROWSER: 'firefox' },
       }),
       compatProject('webkit', {
-        include: ['test/compat/browser/engines/*.test.ts'],
+        include: ['test/compat/browser/scenarios.test.ts', 'test/compat/browser/engines/*.test.ts'],
         env: { TEST_BROWSER: 'webkit' },
       }),
       compatProject('brokers'),

@@ -1,11 +1,11 @@
 import pLimit from 'p-limit';
-import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { BrowserName } from '../../support/browsers.mjs';
 import { travelColumn } from '../../support/travel-table.js';
 import type { Scenarios } from './app/main.js';
 import { buildApp, bundlesOf, installApp, type Serving, serveDev, servePreview } from './support/app.js';
-import { BROWSER, INSECURE_HOST, startBrowser } from './support/browsers.js';
+import { BROWSER, INSECURE_HOST } from './support/browsers.js';
+import { type Engine, evaluateAsJson, startEngine, type Tab } from './support/engine.js';
 
 interface Variant extends Serving {
   readonly name: string;
@@ -45,13 +45,13 @@ interface Outcome {
 }
 
 let built: string;
-let browser: Browser;
+let engine: Engine;
 /** The scenarios take long but need little of the processor, so some pages run at the same time. */
 const limit = pLimit(3);
 const reports = new Map<Variant, Promise<Map<string, Outcome>>>();
 
 beforeAll(async () => {
-  browser = await startBrowser(BROWSER);
+  engine = await startEngine();
   built = installApp('build');
   expect(await buildApp(built)).toEqual([]);
   for (const variant of variants) {
@@ -62,35 +62,29 @@ beforeAll(async () => {
   }
 });
 afterAll(async () => {
-  await browser?.close();
+  await engine?.close();
   await Promise.allSettled(reports.values());
 });
 
 /** Opens the page in one way, and runs each of its scenarios. */
 async function runScenarios(variant: Variant): Promise<Map<string, Outcome>> {
-  // In a context of its own, with a cache of its own: the servers may have the same port, one after the other.
-  const context = await browser.newContext();
   const served =
     variant.from === 'dev'
       ? await serveDev(installApp(variant.isolated ? 'dev-isolated' : 'dev'), variant)
       : await servePreview(built, { ...variant, isStrict: true });
+  let tab: Tab | undefined;
   try {
-    const page = await context.newPage();
-    let complaints: string[] = [];
-    page.on('console', (message) => complaints.push(message.text()));
-    page.on('pageerror', (error) => complaints.push(String(error)));
-    await page.goto(served.url);
-    await page.waitForFunction('window.scenarios');
+    tab = await engine.open(served.url);
     const outcomes = new Map<string, Outcome>();
-    for (const name of await page.evaluate(() => Object.keys((window as unknown as ScenarioWindow).scenarios))) {
+    for (const name of await evaluateAsJson<string[]>(tab, 'Object.keys(scenarios)')) {
       if (name === 'vanishes' && !canTellThatOneVanished(variant)) continue;
-      complaints = [];
-      outcomes.set(name, { ...(await runScenario(page, name)), complaints });
+      await tab.takeLogs();
+      outcomes.set(name, { ...(await runScenario(tab, name)), complaints: await tab.takeLogs() });
     }
     expect(served.warnings).toEqual([]);
     return outcomes;
   } finally {
-    await context.close();
+    await tab?.close();
     await served.close();
   }
 }
@@ -98,20 +92,14 @@ async function runScenarios(variant: Variant): Promise<Map<string, Outcome>> {
 /** Without locks, which only secure contexts have, a page does not learn of it. */
 const canTellThatOneVanished = ({ host }: Variant): boolean => host === undefined;
 
-interface ScenarioWindow {
-  readonly scenarios: Record<string, () => Promise<unknown>>;
-}
-
-async function runScenario(page: Page, name: string): Promise<{ value: unknown } | { error: unknown }> {
+async function runScenario(tab: Tab, name: string): Promise<{ value: unknown } | { error: unknown }> {
   try {
     let end: { value: unknown } | { error: unknown } | undefined;
-    page
-      .evaluate((key) => (window as unknown as ScenarioWindow).scenarios[key]?.(), name)
-      .then(
-        (value) => (end = { value }),
-        (error) => (end = { error }),
-      );
-    await vi.waitUntil(() => end && page.workers().length === 0, { timeout: 180_000 });
+    evaluateAsJson(tab, `scenarios.${name}()`).then(
+      (value) => (end = { value }),
+      (error) => (end = { error }),
+    );
+    await vi.waitUntil(() => end && tab.countWorkers() === 0, { timeout: 180_000 });
     return end as { value: unknown } | { error: unknown };
   } catch (error) {
     return { error };

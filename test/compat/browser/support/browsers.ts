@@ -23,11 +23,11 @@ const WITHOUT_FEATURES = `--disable-features=${[
   'ThirdPartyStoragePartitioning,BlockOriginHeaderModificationOnRedirect,AvoidCorsURLLoaderRestartOnRedirect',
 ]}`;
 
-/** A name that leads here, from which nothing is a secure context. */
-export const INSECURE_HOST = 'insecure.test';
-
 /** The browser of the tests that run in more than one. Each has its own Vitest project. */
 export const BROWSER = (process.env.TEST_BROWSER ?? 'chromium') as BrowserName;
+
+/** A host that resolves to this machine but is no secure context. WebKit has no setting that maps names to addresses. */
+export const INSECURE_HOST = BROWSER === 'webkit' ? '[::ffff:127.0.0.1]' : 'insecure.test';
 
 /** Starts a browser with an empty profile, which goes with it. Each of its contexts has a cache of its own. */
 export async function startBrowser(name: BrowserName): Promise<Browser> {

@@ -5,6 +5,9 @@ import { openWebKitTab } from './webkit.js';
 export interface Tab {
   /** Evaluates an expression in the page and awaits it. */
   evaluate(expression: string): Promise<unknown>;
+  /** Returns the console messages and uncaught errors since the previous call. */
+  takeLogs(): Promise<string[]>;
+  countWorkers(): number;
   close(): Promise<void>;
 }
 
@@ -21,8 +24,16 @@ export async function startEngine(): Promise<Engine> {
   return {
     async open(url) {
       const page = await browser.newPage();
+      const logs: string[] = [];
+      page.on('console', (message) => logs.push(message.text()));
+      page.on('pageerror', (error) => logs.push(String(error)));
       await page.goto(url);
-      return { evaluate: (expression) => page.evaluate(expression), close: () => page.close() };
+      return {
+        evaluate: (expression) => page.evaluate(expression),
+        takeLogs: async () => logs.splice(0),
+        countWorkers: () => page.workers().length,
+        close: () => page.close(),
+      };
     },
     close: () => browser.close(),
   };

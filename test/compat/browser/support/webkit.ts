@@ -1,5 +1,5 @@
 // Playwright can drive only its own build of WebKit, so these tests talk WebDriver to the system's WebKitGTK.
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -14,10 +14,20 @@ const TIMEOUT_MS = 180_000;
 /** Runs a command until stdin closes, which it also does if the test process is killed. Then it ends the process group. */
 const UNTIL_STDIN_CLOSES = '("$@"; kill 0) & read line; kill 0';
 
+/** WebDriver cannot read the console, so the page records its own messages. Those of its workers are not seen. */
+const RECORD_LOGS = `
+  window.recordedLogs = [];
+  const record = (...parts) => void recordedLogs.push(parts.map(String).join(' '));
+  for (const level of ['debug', 'log', 'info', 'warn', 'error']) console[level] = record;
+  addEventListener('error', ({ message }) => record(message));
+  addEventListener('unhandledrejection', ({ reason }) => record(reason));`;
+
 /** Opens a URL in a new instance of WebKit. A driver supports only one session, so each tab has its own. */
 export async function openWebKitTab(url: string): Promise<Tab> {
   const port = await freePort();
-  const driver = startDriver(port);
+  // Safari enables SharedArrayBuffer in cross-origin isolated pages. WebKitGTK has only a switch for all pages.
+  const { headers } = await fetch(url, { method: 'HEAD' });
+  const driver = startDriver(port, { JSC_useSharedArrayBuffer: String(headers.has('Cross-Origin-Embedder-Policy')) });
   const origin = `http://127.0.0.1:${port}`;
   try {
     await vi.waitUntil(() => {
@@ -28,8 +38,12 @@ export async function openWebKitTab(url: string): Promise<Tab> {
     const { sessionId } = await post<{ sessionId: string }>(`${origin}/session`, { capabilities });
     const session = `${origin}/session/${sessionId}`;
     await post(`${session}/url`, { url });
+    const execute = <Value>(script: string) => post<Value>(`${session}/execute/sync`, { script, args: [] });
+    await execute(RECORD_LOGS);
     return {
-      evaluate: (expression) => post(`${session}/execute/sync`, { script: `return (${expression})`, args: [] }),
+      evaluate: (expression) => execute(`return (${expression})`),
+      takeLogs: () => execute('return recordedLogs.splice(0)'),
+      countWorkers: driver.countWorkers,
       close: driver.stop,
     };
   } catch (error) {
@@ -38,13 +52,13 @@ export async function openWebKitTab(url: string): Promise<Tab> {
   }
 }
 
-function startDriver(port: number) {
+function startDriver(port: number, env: Record<string, string>) {
   const executable = findBrowser('webkit');
   if (!executable) throw new Error(withoutBrowser('webkit'));
   const home = mkdtempSync(join(tmpdir(), 'webkit-'));
   const child = spawn('sh', ['-c', UNTIL_STDIN_CLOSES, 'sh', 'xvfb-run', '-a', executable, `--port=${port}`], {
     // Without an address, GTK would start a D-Bus daemon, which leaves the process group.
-    env: { PATH: process.env.PATH, HOME: home, TMPDIR: home, DBUS_SESSION_BUS_ADDRESS: 'disabled:' },
+    env: { ...env, PATH: process.env.PATH, HOME: home, TMPDIR: home, DBUS_SESSION_BUS_ADDRESS: 'disabled:' },
     detached: true,
     stdio: ['pipe', 'ignore', 'pipe'],
   });
@@ -55,6 +69,10 @@ function startDriver(port: number) {
   // WebKit's processes inherit stderr, so this waits for them too.
   const closed = once(child, 'close');
   return {
+    countWorkers() {
+      const threads = execFileSync('ps', ['-L', '-o', 'comm=', '--sid', String(child.pid)], { encoding: 'utf8' });
+      return threads.split('\n').filter((name) => name === 'WebCore: Worker').length;
+    },
     throwIfExited() {
       if (child.signalCode === null) return;
       throw new Error(`WebKit did not start. It needs xvfb-run (Debian: apt-get install xvfb xauth).\n${stderr}`);
