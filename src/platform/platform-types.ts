@@ -64,6 +64,8 @@ export interface RawThread {
   post(data: unknown, transfer?: TransferList): void;
   /** Ends the thread by force. `exit` follows. */
   terminate(): Promise<void>;
+  /** Set if the thread cannot have native add-ons, so that it need not be asked to exit first. */
+  readonly isSafeToTerminate?: true;
   keepProcessAlive(keepsProcessAlive: boolean): void;
   /** Gets each frame first, and returns true if it was text that the worker has printed. */
   readonly hear?: ((message: unknown) => boolean) | undefined;

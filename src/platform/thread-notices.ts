@@ -3,8 +3,6 @@ import type { EncodedError } from '../base/wire/worker-frames.js';
 
 /** A message of a thread about its own state. Browsers do not report that a worker has closed or what it threw, and Node alters the thrown value. */
 export type Notice =
-  /** The thread holds this lock for as long as it lives. */
-  | { readonly type: 'alive'; readonly lock: string }
   /** The thread had an uncaught error. `isFatal`: it exits because of it, and nobody else reports that. */
   | {
       readonly type: 'died';

@@ -30,9 +30,6 @@ declare const self: {
   addEventListener(type: string, listener: (event: FailureEvent) => void): void;
   removeEventListener(type: string, listener: (event: FailureEvent) => void): void;
 };
-declare const navigator: {
-  readonly locks?: { request(name: string, held: () => Promise<never>): Promise<never> };
-};
 declare const DedicatedWorkerGlobalScope: unknown;
 
 /** Whether this thread is a dedicated worker, so a pool may have started it. The pool says so later. */
@@ -113,8 +110,7 @@ export function expose(control: Control): void {
     die(Object.assign(new Error('a message cannot be read'), { code: UNREADABLE_FRAME })),
   );
   notify({ type: 'exposed' });
-  // The thread gets work only once its end can be noticed.
-  holdLock(() => connect(control));
+  connect(control);
 }
 
 function connect(control: Control): void {
@@ -128,19 +124,6 @@ function connect(control: Control): void {
     },
   });
   const port = exposeThread({ expose: exposeModule, registerSerializer, Transfer }, self, receive);
-}
-
-/** Holds a lock for the life of the thread. The browser releases it however the thread ends, and the main thread, which waits for it, then notices the end. */
-function holdLock(then: () => void): void {
-  const lock = `rearguard ${performance.timeOrigin} ${Math.random()}`;
-  const hold = (): Promise<never> => {
-    notify({ type: 'alive', lock });
-    then();
-    return new Promise(() => undefined);
-  };
-  // If locks are not available, only `close` reports the end.
-  if (navigator.locks) navigator.locks.request(lock, hold).catch(then);
-  else then();
 }
 
 export const now = (): number => performance.now();

@@ -77,7 +77,6 @@ async function runScenarios(variant: Variant): Promise<Map<string, Outcome>> {
     tab = await engine.open(served.url);
     const outcomes = new Map<string, Outcome>();
     for (const name of await evaluateAsJson<string[]>(tab, 'Object.keys(scenarios)')) {
-      if (name === 'vanishes' && !canTellThatOneVanished(variant)) continue;
       await tab.takeLogs();
       outcomes.set(name, { ...(await runScenario(tab, name)), complaints: await tab.takeLogs() });
     }
@@ -88,9 +87,6 @@ async function runScenarios(variant: Variant): Promise<Map<string, Outcome>> {
     await served.close();
   }
 }
-
-/** Without locks, which only secure contexts have, a page does not learn of it. */
-const canTellThatOneVanished = ({ host }: Variant): boolean => host === undefined;
 
 async function runScenario(tab: Tab, name: string): Promise<{ value: unknown } | { error: unknown }> {
   try {
@@ -243,13 +239,11 @@ describe.each(variants)('$browser, from $name', (variant) => {
     });
   });
 
-  if (canTellThatOneVanished(variant)) {
-    test('a worker that is gone without a word is replaced', async () => {
-      // Where nobody sees what it was running, the first loss under a batch blames no task of it: one more is lost.
-      const lostWorkers = variant.isolated ? 1 : expect.toBeOneOf([1, 2]);
-      expect(await run('vanishes')).toEqual({ done: 200, lostWorkers, failures: [lost('went away')] });
-    });
-  }
+  test('a worker that the application terminates is replaced', async () => {
+    // Where nobody sees what it was running, the first loss under a batch blames no task of it: one more is lost.
+    const lostWorkers = variant.isolated ? 1 : expect.toBeOneOf([1, 2]);
+    expect(await run('vanishes')).toEqual({ done: 200, lostWorkers, failures: [lost('went away')] });
+  });
 
   const overdue = expect.objectContaining({ name: 'TaskTimeoutError' });
 

@@ -34,7 +34,6 @@ function connect(): void {
 beforeEach(async () => {
   scope = new FakeSelf();
   vi.stubGlobal('self', scope);
-  vi.stubGlobal('navigator', {});
   vi.resetModules();
   const worker = await import('../../../src/platform/browser/browser-worker.js');
   worker.expose({

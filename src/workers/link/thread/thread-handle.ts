@@ -201,7 +201,7 @@ export class ThreadHandle {
     const { clock } = this.config;
     if (state === 'starting') return this.startTimeout(1).pipe(tap((failure) => this.fail(failure)));
     if (state === 'leaving') return timer(LEAVE_MS, clock).pipe(tap(() => this.kill()));
-    if (state !== 'exiting' || !this.isListening) return EMPTY;
+    if (state !== 'exiting' || !this.shouldAskToExit) return EMPTY;
     return timer(this.exitMs, clock).pipe(
       tap(() => {
         debugging?.warnOfForce();
@@ -235,9 +235,9 @@ export class ThreadHandle {
     );
   }
 
-  /** Whether the thread handles a frame as soon as its event loop is free. */
-  private get isListening(): boolean {
-    return this.progress === 'setup' || this.progress === 'ready';
+  /** A thread that exits by itself shuts down its native add-ons in order, so it is asked first if it is listening. */
+  private get shouldAskToExit(): boolean {
+    return (this.progress === 'setup' || this.progress === 'ready') && !this.thread?.isSafeToTerminate;
   }
 
   private fail(failure: Failure): void {
@@ -245,12 +245,11 @@ export class ThreadHandle {
     this.requestExit();
   }
 
-  /** A thread that exits by itself shuts down its native add-ons in order, so it is asked first if possible. */
   private requestExit(): void {
     const state = this.state$.value;
     if (state !== 'starting' && state !== 'ready') return;
     this.state$.next('exiting');
-    if (this.isListening) this.post({ type: 'exit' });
+    if (this.shouldAskToExit) this.post({ type: 'exit' });
     else this.kill();
   }
 

@@ -9,13 +9,13 @@ function told(error: unknown): { name: string; message: string; cause?: unknown;
 }
 
 /** Works through some good tasks with bad ones among them. */
-async function mixed(bad: Task[], more: SolveOptions<Task, number> & PoolOptions = {}) {
+async function mixed(bad: Task[], more: SolveOptions<Task, number> & PoolOptions = {}, worker = anyWorker) {
   const failures: unknown[] = [];
   const tasks = echoes(200);
   tasks.splice(50, 0, ...bad);
   const pool$ = workerPool<Task, number>({
     scheduler: tasks,
-    worker: anyWorker,
+    worker,
     size: 2,
     maxAttempts: 1,
     deadLetters: { next: ({ error }) => failures.push(told(error)) },
@@ -35,7 +35,12 @@ export const throwsOutside = () => mixed([{ do: 'throw-outside' }]);
 export const rejectsOutside = () => mixed([{ do: 'reject-outside' }]);
 export const closes = () => mixed([{ do: 'close' }]);
 export const closesThrice = () => mixed([{ do: 'close' }], { maxAttempts: 3 });
-export const vanishes = () => mixed([{ do: 'vanish' }]);
+export const vanishes = () =>
+  mixed([{ do: 'vanish' }], {}, () => {
+    const worker = anyWorker();
+    worker.addEventListener('message', ({ data }) => data === 'terminate me' && worker.terminate());
+    return worker;
+  });
 export const givesFunction = () => mixed([{ do: 'give-function' }]);
 
 /** One worker, and a task that needs it after one that does not let it go. */

@@ -11,11 +11,11 @@ export type Task =
   | { do: 'report'; n: number; bytes?: number; spinMs?: number; closes?: boolean }
   | { do: 'fill'; buffer: ArrayBuffer };
 
-// Taken before rearguard puts one that tells in its place.
-const goWithoutAWord = self.close.bind(self);
-
 /** Tells the page that a task was begun. */
 const begun = new BroadcastChannel('begun');
+
+// Lets the page see when this thread has really ended.
+void navigator.locks?.request('alive', { mode: 'shared' }, () => never());
 
 const reused = new Int32Array(1);
 
@@ -50,7 +50,7 @@ export default exposeSolver<Task, unknown>(
         self.close();
         return never();
       case 'vanish':
-        goWithoutAWord();
+        self.postMessage('terminate me');
         return never();
       case 'loop':
         // With something in it: a bundler takes an empty loop out.
