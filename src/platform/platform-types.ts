@@ -71,6 +71,22 @@ export interface RawThread {
   readonly hear?: ((message: unknown) => boolean) | undefined;
 }
 
+/** A start that has taken too long. */
+export interface LateStart {
+  /** Number of times that the thread was given `startTimeout`. */
+  readonly times: number;
+  /** Is appended to the error message. */
+  readonly hint: string;
+}
+
+/** Advice for a thread that ends while it loads its file. */
+export interface LoadHints {
+  /** Returns the text that follows the name of the file. It may be empty. */
+  forError(error: unknown): string;
+  /** Describes an exit with code 0. `call` is the function that the file should have called. */
+  forCleanExit(file: string, call: string): string;
+}
+
 /** The end of one thread that was told to end and has not done so in time. */
 export interface ThreadEnding {
   /** Must be called when the thread reports that only a native call keeps it alive. */

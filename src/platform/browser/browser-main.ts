@@ -1,3 +1,4 @@
+import { map, timer } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { clearTimeout, setTimeout, unfaked } from '../../base/interop/real-timers.js';
 import { nextTurn } from '../next-turn.js';
@@ -8,10 +9,11 @@ import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingeri
 import type { loadedSerializers as loadedSerializersInNode } from '../node/loader/threads-js-serializers.js';
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
+import type { startDeadline as startDeadlineInNode } from '../node/start/start-deadline.js';
 import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
-import type { OpenChannels, Signals, ThreadEvents } from '../platform-types.js';
+import type { LoadHints, OpenChannels, Signals, ThreadEvents } from '../platform-types.js';
 
 declare const navigator: { readonly hardwareConcurrency?: number };
 
@@ -44,8 +46,12 @@ export const background = (work: () => void, ms: number): (() => void) => {
 /** Calls back once all messages and events that have arrived are handled. */
 export const afterPendingEvents = (then: () => void): void => void nextTurn(() => nextTurn(then));
 
-/** Calls back at once: browsers do not load worker files in a thread pool of the process. */
-export const afterThreadPoolWork = (then: () => void): void => then();
+/** Emits when the start of a worker has taken too long. */
+export const startDeadline: typeof startDeadlineInNode = (timeout, clock) =>
+  timer(timeout, clock).pipe(map(() => ({ times: 1, hint: '' })));
+
+/** In browsers, the errors of `startThread` contain the advice. */
+export const loadHints: LoadHints | undefined = undefined;
 
 /** A page generates no code: its Content-Security-Policy may forbid that, and report the attempt. */
 export const compileRecord = undefined;

@@ -1,5 +1,4 @@
 import { AsyncResource } from 'node:async_hooks';
-import { stat } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { clearTimeout, setImmediate, setTimeout } from '../../base/interop/real-timers.js';
 import type { OpenChannels } from '../platform-types.js';
@@ -31,9 +30,6 @@ export const afterPendingEvents = (then: () => void): void => {
   afterMessages(() => afterMessages(then));
 };
 
-/** Calls back when the libuv thread pool has done its earlier work. Node loads worker files in this pool. */
-export const afterThreadPoolWork = (then: () => void): void => stat('.', () => then());
-
 export { clockOrigin, now } from './clock-origin.js';
 export { closestName } from './closest-name.js';
 export { compileRecord } from './compile-record.js';
@@ -46,7 +42,9 @@ export { openLogs } from './logs/worker-logs.js';
 export { warn, warnOnce } from './process-warnings.js';
 export { drainOn } from './signals/drain-on-signal.js';
 export { signals } from './signals/process-signals.js';
+export { loadHints } from './start/load-hints.js';
 export { noticeWorkers } from './start/notice-workers.js';
+export { startDeadline } from './start/start-deadline.js';
 export { noteOrigin } from './start/surroundings.js';
 export { whyUnsupported } from './unsupported-options.js';
 export { carriers } from './worker-isolation.js';

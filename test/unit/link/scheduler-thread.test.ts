@@ -67,10 +67,13 @@ vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
   },
 }));
 
-vi.mock('#platform', () => ({
+vi.mock('node:fs', async (original) => ({ ...(await original()), stat: (_: string, then: () => void) => then() }));
+
+vi.mock('#platform', async () => ({
+  ...(await import('../../../src/platform/node/start/load-hints.js')),
+  ...(await import('../../../src/platform/node/start/start-deadline.js')),
   debugging: undefined,
   warn: (message: string) => fake.warnings.push(message),
-  afterThreadPoolWork: (then: () => void) => then(),
   warnOfLowerLimit: () => undefined,
 }));
 

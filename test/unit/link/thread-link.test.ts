@@ -97,11 +97,17 @@ vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
   },
 }));
 
-vi.mock('#platform', () => ({
+vi.mock('node:fs', async (original) => ({
+  ...(await original()),
+  stat: (_: string, then: () => void) => thread.current?.afterThreadPoolWork(then),
+}));
+
+vi.mock('#platform', async () => ({
+  ...(await import('../../../src/platform/node/start/load-hints.js')),
+  ...(await import('../../../src/platform/node/start/start-deadline.js')),
   debugging: undefined,
   clockOrigin: () => 1234,
   warnOfLowerLimit: () => undefined,
-  afterThreadPoolWork: (then: () => void) => thread.current?.afterThreadPoolWork(then),
   warnOnce: () => undefined,
   compileRecord: undefined,
   afterPendingEvents: (then: () => void) => then(),

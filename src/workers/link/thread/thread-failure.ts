@@ -1,7 +1,8 @@
+import { loadHints } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { UNREADABLE_FRAME } from '../../../base/wire/handshake.js';
-import type { Killed } from '../../../platform/platform-types.js';
+import type { Killed, LateStart } from '../../../platform/platform-types.js';
 import type { Loss } from '../link.js';
 
 /** Why a thread failed, as far as this was known before it was gone. */
@@ -61,7 +62,6 @@ export const shownFile = ({ href }: { readonly href: string }): string =>
   href.length > MAX_LENGTH ? `${href.slice(0, MAX_LENGTH)}…` : href;
 
 const fileName = ({ file }: ThreadFile): string => file ?? 'the file of the worker that the function made';
-const callQuestion = (of: ThreadFile): string => `does ${fileName(of)} call ${of.call}?`;
 
 /**
  * Returns the failure of a thread with an error before its file called `exposeSolver` or `exposeScheduler`: the file,
@@ -69,25 +69,17 @@ const callQuestion = (of: ThreadFile): string => `does ${fileName(of)} call ${of
  */
 export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
   const { what, cause } = failureOf(error);
-  const { name, message } = (error ?? {}) as { name?: unknown; message?: unknown };
-  let hint = '';
-  if (name === 'SyntaxError') hint = ', or a file that it imports: `node --check` shows the line';
-  if (/^Unknown file extension "\.[cm]?ts"/.test(String(message))) hint = ': compile it, or use Node 22.18 or later';
-  if (message === 'expose() called in the master thread.')
-    hint =
-      ": in a process, it needs the packages threads and rearguard installed, not bundled. Leave out isolation: 'process'";
-  if (String(message).startsWith('expose() called more than once'))
-    hint = `: in a bundle, a worker cannot call both expose of threads.js and ${of.call}`;
+  const hint = what.includes('expose() called more than once')
+    ? `: in a bundle, a worker cannot call both expose of threads.js and ${of.call}`
+    : (loadHints?.forError(error) ?? '');
   return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
 }
-
-const PLAIN = ' A plain module must export a function, and needs a URL in Node, with the package rearguard installed';
 
 /** Returns the failure of a thread that ended by itself before its file called `exposeSolver` or `exposeScheduler`. */
 export const exitedBeforeReady = (exit: Exit, of: ThreadFile): Failure => ({
   what:
-    exit.exitCode === 0
-      ? `ended before it was ready (exit code 0): ${callQuestion(of)}${of.call === 'exposeSolver' ? PLAIN : ''}`
+    loadHints && exit.exitCode === 0
+      ? loadHints.forCleanExit(fileName(of), of.call)
       : `${reasonOf(undefined, exit)} while it loaded ${fileName(of)}`,
   cause: undefined,
 });
@@ -98,23 +90,16 @@ export const exitedBeforeReady = (exit: Exit, of: ThreadFile): Failure => ({
  */
 export type Progress = 'loading' | 'connecting' | 'setup' | 'ready';
 
-/** What is known about a thread that took too long to start. */
-export interface LateStart {
-  readonly startTimeout: number;
-  /** Number of times that the thread was given `startTimeout`. */
-  readonly times: number;
-  readonly progress: Progress;
-  /** Files could not be loaded meanwhile, because the thread pool of the process was busy. */
-  readonly wasBusy: boolean;
-}
-
 /** Returns the failure of a thread that was not ready in time. */
-export function startTimedOut({ startTimeout, times, progress, wasBusy }: LateStart, of: ThreadFile): Failure {
+export function startTimedOut(
+  startTimeout: number,
+  { times, hint }: LateStart,
+  progress: Progress,
+  of: ThreadFile,
+): Failure {
   const limit = `${startTimeout * times} ms (startTimeout${times > 1 ? ` × ${times}` : ''})`;
-  return { what: `was not ready within ${limit}${whyLate(progress, of)}${wasBusy ? BUSY : ''}`, cause: undefined };
+  return { what: `was not ready within ${limit}${whyLate(progress, of)}${hint}`, cause: undefined };
 }
-
-const BUSY = ' The thread pool of this process, in which Node loads files, was busy: see UV_THREADPOOL_SIZE.';
 
 function whyLate(progress: Progress, of: ThreadFile): string {
   if (progress === 'loading') return `: is ${fileName(of)} slow to load, or does it not call ${of.call}?`;

@@ -2,15 +2,13 @@ import {
   BehaviorSubject,
   EMPTY,
   lastValueFrom,
-  Observable,
-  of,
+  type Observable,
   type SchedulerLike,
-  switchAll,
   switchMap,
   tap,
   timer,
 } from 'rxjs';
-import { afterPendingEvents, afterThreadPoolWork, debugging, warnOfLowerLimit } from '#platform';
+import { afterPendingEvents, debugging, startDeadline, warnOfLowerLimit } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
@@ -45,10 +43,6 @@ const LEAVE_MS = 500;
 const EXIT_REQUEST_MS = 250;
 /** The same if that is how its tasks are aborted. It is still enough to notice a native call. */
 const HASTY_EXIT_MS = 100;
-/** Maximum number of times that a thread gets its `startTimeout` while files cannot be loaded. */
-const MAX_START_PERIODS = 10;
-/** The libuv thread pool is busy if a trivial request takes longer than this. */
-const BUSY_MS = 50;
 
 export interface ThreadHandleConfig {
   /** Default: a thread. */
@@ -198,39 +192,18 @@ export class ThreadHandle {
 
   /** What happens if the thread stays in a state for too long. */
   private deadlineOf(state: State): Observable<unknown> {
-    const { clock } = this.config;
-    if (state === 'starting') return this.startTimeout(1).pipe(tap((failure) => this.fail(failure)));
+    const { startTimeout, clock } = this.config;
+    if (state === 'starting') {
+      return startDeadline(startTimeout, clock, () => this.progress === 'loading').pipe(
+        tap((late) => this.fail(startTimedOut(startTimeout, late, this.progress, this.file))),
+      );
+    }
     if (state === 'leaving') return timer(LEAVE_MS, clock).pipe(tap(() => this.kill()));
     if (state !== 'exiting' || !this.shouldAskToExit) return EMPTY;
     return timer(this.exitMs, clock).pipe(
       tap(() => {
         debugging?.warnOfForce();
         this.kill();
-      }),
-    );
-  }
-
-  /**
-   * Emits when the start has taken too long. Node loads files in the libuv thread pool. If that is busy, the thread is
-   * not at fault, and gets the same time again.
-   */
-  private startTimeout(times: number, periods = 1): Observable<Failure> {
-    const { startTimeout, clock } = this.config;
-    const timedOut = (wasBusy: boolean): Observable<Failure> =>
-      of(startTimedOut({ startTimeout, times, progress: this.progress, wasBusy }, this.file));
-    const extensions$ = new Observable<Observable<Failure>>((subscriber) => {
-      const askedAt = clock.now();
-      // The thread pool may never answer.
-      subscriber.next(this.startTimeout(MAX_START_PERIODS, MAX_START_PERIODS - times));
-      afterThreadPoolWork(() =>
-        subscriber.next(clock.now() - askedAt > BUSY_MS ? this.startTimeout(times + 1) : timedOut(times > 1)),
-      );
-    });
-    return timer(periods * startTimeout, clock).pipe(
-      switchMap(() => {
-        if (debugging?.suspends('startTimeout')) return this.startTimeout(times);
-        if (this.progress !== 'loading') return timedOut(false);
-        return times === MAX_START_PERIODS ? timedOut(true) : extensions$.pipe(switchAll());
       }),
     );
   }
