@@ -1,5 +1,6 @@
 // npm run bench -- [<which>] [options]
 const BENCHES = {
+  browser: async () => (await import('./browser/index.mjs')).browser,
   calls: async () => (await import('./calls/index.mjs')).calls,
   faults: async () => (await import('./faults/index.mjs')).faults,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,

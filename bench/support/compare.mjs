@@ -8,16 +8,18 @@ import { measureLoad } from './rounds.mjs';
  * Runs each selected load with each contestant, and prints a table per load.
  *
  * @param {URL} child the script that takes one measurement: `child <load> <pool> <scale>`
+ * @param {string} [suite.runtime] what runs the pools, if it is not Node
+ * @param {string} [suite.peer] the contestant that ratios refer to, instead of the best peer
  */
-export async function compare(child, allLoads, args) {
+export async function compare(child, allLoads, args, { runtime, peer } = {}) {
   const { loads, save, ...options } = parseOptions(args, allLoads);
   const model = cpus()[0]?.model.trim() ?? 'unknown CPU';
-  const report = { node: process.version, cores: availableParallelism(), model, ...options, loads: [] };
+  const report = { node: process.version, runtime, cores: availableParallelism(), model, ...options, loads: [] };
   console.log(`${conditionsOf(report)}\n`);
   for (const load of loads) {
     const measured = { name: load.name, title: load.title, rows: await measureLoad(child, load, options) };
     report.loads.push(measured);
-    printLoad(measured);
+    printLoad(measured, peer);
     if (measured.rows.some(({ error }) => error)) process.exitCode = 1;
   }
   if (save) writeFileSync(save, `${JSON.stringify(report, null, 1)}\n`);

@@ -12,7 +12,7 @@ const OPTIONS = {
   save: { type: 'string' },
 };
 
-/** Parses the command line of `jobs` and `calls`, and selects the loads and contestants. Exits on invalid input. */
+/** Parses the command line of `jobs`, `calls` and `browser`, and selects the loads and contestants. Exits on invalid input. */
 export function parseOptions(args, allLoads) {
   const values = parse(args);
   const rounds = Number(values.rounds);
@@ -58,7 +58,7 @@ function otherBuild(folder) {
   return { name: 'before', label: 'other build', pool: 'rearguard', env };
 }
 
-function fail(message) {
+export function fail(message) {
   console.error(message);
   process.exit(2);
 }

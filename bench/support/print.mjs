@@ -3,17 +3,26 @@ import { has, summary, timesAsGood, versusBestPeer } from './statistics.mjs';
 
 const COLUMNS = {
   ms: 'time, ms',
+  afterImportMs: 'after import, ms',
   mainMs: 'main thread CPU, ms',
   cpuMs: 'total CPU, ms',
   blockMs: 'longest block, ms',
   peakMb: 'peak memory, MB',
+  pageKb: 'page, kB',
+  allChunksKb: 'all chunks, kB',
+  workerKb: 'worker, kB',
 };
 
 const rounded = (number) => (number < 9.95 ? number.toFixed(1) : Math.round(number).toLocaleString('en'));
 
 export const formatRatio = (ratio) => `${ratio.toFixed(ratio < 9.95 ? 2 : 1)} ×`;
 
-export const medianOf = (row, metric) => (has(row, metric) ? rounded(summary(row, metric).median) : '');
+export function medianOf(row, metric) {
+  if (!has(row, metric)) return '';
+  const { median } = summary(row, metric);
+  // Sizes are exact, so their decimal is not noise.
+  return metric.endsWith('Kb') ? median.toFixed(1) : rounded(median);
+}
 
 function timeRangeOf(row) {
   if (row.results.length < 2) return '';
@@ -21,8 +30,8 @@ function timeRangeOf(row) {
   return `${rounded(min)}–${rounded(max)}`;
 }
 
-/** Prints each contestant's medians, rearguard's ratios to the best peer, and any errors. */
-export function printLoad({ name, title, rows }) {
+/** Prints each contestant's medians, rearguard's ratios to `peer` or else the best peer, and any errors. */
+export function printLoad({ name, title, rows }, peer) {
   const metrics = Object.keys(COLUMNS).filter((metric) => rows.some((row) => has(row, metric)));
   const head = ['', ...metrics.map((metric) => COLUMNS[metric]), 'time, min–max'];
   const table = new Table({
@@ -33,9 +42,13 @@ export function printLoad({ name, title, rows }) {
   for (const row of rows) table.push([row.label, ...metrics.map((metric) => medianOf(row, metric)), timeRangeOf(row)]);
 
   const ours = rows.find((row) => row.name === 'rearguard');
-  const comparisons = metrics.map((metric) => versusBestPeer(rows, ours, metric));
+  const comparisons = metrics.map((metric) => versusBestPeer(rows, ours, metric, peer && [peer]));
   if (comparisons.some(Boolean))
-    table.push(['rearguard / best peer', ...comparisons.map((each) => (each ? formatRatio(each.ratio) : '')), '']);
+    table.push([
+      `rearguard / ${peer ?? 'best peer'}`,
+      ...comparisons.map((each) => (each ? formatRatio(each.ratio) : '')),
+      '',
+    ]);
   const idle = rows.find((row) => row.name === 'idle-streams');
   if (has(idle, 'ms') && has(ours, 'ms'))
     table.push(['with / without', ...metrics.map((metric) => formatRatio(timesAsGood(idle, ours, metric, true))), '']);
@@ -45,7 +58,7 @@ export function printLoad({ name, title, rows }) {
   console.log();
 }
 
-export const conditionsOf = ({ node, cores, model, rounds, scale }) =>
-  `Node ${node}, ${cores} cores (${model}), 2 workers. ` +
+export const conditionsOf = ({ node, runtime = `Node ${node}`, cores, model, rounds, scale }) =>
+  `${runtime}, ${cores} cores (${model}), 2 workers. ` +
   `${rounds === 1 ? 'One run' : `Medians of ${rounds} runs`} per pool` +
   `${scale === 1 ? '' : `, with ${scale} × the tasks`}.`;

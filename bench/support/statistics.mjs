@@ -31,9 +31,9 @@ const PEERS = ['piscina', 'tinypool'];
 export const has = (row, metric) => row?.results[0]?.[metric] !== undefined;
 
 /** Finds the peer with the lowest `metric`, and divides `row` by it. Returns undefined if either was not measured. */
-export function versusBestPeer(rows, row, metric) {
+export function versusBestPeer(rows, row, metric, peers = PEERS) {
   const [best] = rows
-    .filter((other) => PEERS.includes(other.name) && has(other, metric))
+    .filter((other) => peers.includes(other.name) && has(other, metric))
     .sort((one, other) => summary(one, metric).median - summary(other, metric).median);
   if (!best || !has(row, metric)) return undefined;
   return { best, ratio: timesAsGood(row, best, metric, true) };

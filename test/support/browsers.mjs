@@ -1,4 +1,4 @@
-// Finds the browsers for the browser tests, and has the message for each that is missing.
+// Finds the browsers for the browser tests and benchmarks, and has the message for each that is missing.
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
@@ -24,6 +24,29 @@ const BROWSERS = {
     debian: 'webkit2gtk-driver xvfb xauth',
   },
 };
+
+/**
+ * Each window of Chromium 156 renders the popups of its address bar, which takes a fifth of the time of these tests.
+ * This flag replaces that of Playwright, so the others are from its list.
+ */
+const WITHOUT_FEATURES = `--disable-features=${[
+  'WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton,PreloadTopChromeWebUI',
+  'AimEnabled,AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,DialMediaRouteProvider,HttpsUpgrades',
+  'GlobalMediaControls,LensOverlay,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints,PaintHolding,Translate',
+  'ThirdPartyStoragePartitioning,BlockOriginHeaderModificationOnRedirect,AvoidCorsURLLoaderRestartOnRedirect',
+]}`;
+
+export const CHROMIUM_FLAGS = [
+  '--headless',
+  '--no-sandbox',
+  '--disable-gpu',
+  '--disable-quic',
+  '--no-first-run',
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-sync',
+  WITHOUT_FEATURES,
+];
 
 /** Returns the path in CHROMIUM_BIN, FIREFOX_BIN or WEBKIT_DRIVER_BIN, or else the first such browser on the PATH, or undefined if there is none. */
 export function findBrowser(name, env = process.env) {

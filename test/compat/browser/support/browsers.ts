@@ -1,27 +1,5 @@
 import { type Browser, chromium, firefox } from 'playwright-core';
-import { type BrowserName, findBrowser, withoutBrowser } from '../../../support/browsers.mjs';
-
-const CHROMIUM_FLAGS = [
-  '--headless',
-  '--no-sandbox',
-  '--disable-gpu',
-  '--disable-quic',
-  '--no-first-run',
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-sync',
-];
-
-/**
- * Each window of Chromium 156 renders the popups of its address bar, which takes a fifth of the time of these tests.
- * This flag replaces that of Playwright, so the others are from its list.
- */
-const WITHOUT_FEATURES = `--disable-features=${[
-  'WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton,PreloadTopChromeWebUI',
-  'AimEnabled,AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,DialMediaRouteProvider,HttpsUpgrades',
-  'GlobalMediaControls,LensOverlay,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints,PaintHolding,Translate',
-  'ThirdPartyStoragePartitioning,BlockOriginHeaderModificationOnRedirect,AvoidCorsURLLoaderRestartOnRedirect',
-]}`;
+import { type BrowserName, CHROMIUM_FLAGS, findBrowser, withoutBrowser } from '../../../support/browsers.mjs';
 
 /** The browser of the tests that run in more than one. Each has its own Vitest project. */
 export const BROWSER = (process.env.TEST_BROWSER ?? 'chromium') as BrowserName;
@@ -40,7 +18,7 @@ function launch(name: BrowserName): Promise<Browser> {
   const executablePath = findBrowser(name);
   if (!executablePath) throw new Error(withoutBrowser(name));
   if (name === 'chromium') {
-    const args = [...CHROMIUM_FLAGS, WITHOUT_FEATURES, `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1`];
+    const args = [...CHROMIUM_FLAGS, `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1`];
     return chromium.launch({ executablePath, args });
   }
   // With this channel Playwright drives an ordinary Firefox, not one of its own.

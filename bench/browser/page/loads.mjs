@@ -1,0 +1,69 @@
+// Each load prepares the page, and returns the function that is measured.
+import { probeBlocks } from '../../jobs/longest-block.mjs';
+
+const PHOTO = { width: 4000, height: 3000 };
+
+/** Loads another bundle at run time. */
+const importBundle = (name) => import(`/${name}.js`);
+
+export async function start({ concurrency }) {
+  // An application that uses RxJS has loaded it already.
+  await importBundle('rxjs');
+  return async () => {
+    const startedAt = performance.now();
+    const { startPool } = await importBundle('pool');
+    const importedAt = performance.now();
+    const measured = {};
+    await startPool(concurrency)([1], (sum) => {
+      const now = performance.now();
+      Object.assign(measured, { ms: now - startedAt, afterImportMs: now - importedAt, results: 1, sum });
+    });
+    return measured;
+  };
+}
+
+export async function photos({ scale, concurrency }) {
+  const runAll = await startWarmPool(concurrency);
+  const images = Array.from({ length: Math.ceil(6 * scale) }, (_, index) => createPhoto(index));
+  return async () => {
+    const stopProbe = probeBlocks(5);
+    const measured = await measureJob(
+      runAll,
+      images,
+      ({ data }) => data.at(-2),
+      ({ data }) => [data.buffer],
+    );
+    return { ...measured, blockMs: stopProbe() };
+  };
+}
+
+/** This load does not probe for blocks, because the timer would add more CPU time to the slower pool. */
+export async function tiny({ scale, concurrency }) {
+  const runAll = await startWarmPool(concurrency);
+  const numbers = Array.from({ length: Math.ceil(3000 * scale) }, (_, index) => index);
+  return () => measureJob(runAll, numbers, (number) => number);
+}
+
+async function startWarmPool(concurrency) {
+  const { startPool } = await importBundle('pool');
+  const runAll = startPool(concurrency);
+  await runAll([1, 2], () => {});
+  return runAll;
+}
+
+function createPhoto(index) {
+  const image = new ImageData(PHOTO.width, PHOTO.height);
+  new Uint32Array(image.data.buffer).fill(0xff_20_80_40 + index * 16);
+  return image;
+}
+
+async function measureJob(runAll, tasks, checksumOf, transferListOf) {
+  const check = { results: 0, sum: 0 };
+  const onResult = (result) => {
+    check.results++;
+    check.sum += checksumOf(result);
+  };
+  const startedAt = performance.now();
+  await runAll(tasks, onResult, transferListOf);
+  return { ms: performance.now() - startedAt, ...check };
+}

@@ -1,0 +1,4 @@
+import { exposeSolver, transfer } from 'rearguard/worker';
+import { solve } from './solve.mjs';
+
+exposeSolver((task) => solve(task, transfer));

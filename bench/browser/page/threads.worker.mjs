@@ -1,0 +1,4 @@
+import { expose, Transfer } from 'threads/worker';
+import { solve } from './solve.mjs';
+
+expose((task) => solve(task, Transfer));
