@@ -1,4 +1,4 @@
-import { element } from './element.js';
+import { element } from '../shared/element.js';
 
 const MOST = 4;
 export type Tone = 'calm' | 'good' | 'bad';

@@ -1,6 +1,6 @@
 import '@fontsource-variable/archivo';
 import '@fontsource-variable/jetbrains-mono';
-import { byId, say } from './element.js';
+import { byId, say } from '../shared/element.js';
 import { listenToGestures } from './gestures.js';
 import { Log } from './log.js';
 import { MemberList } from './member-list.js';

@@ -1,5 +1,5 @@
 import type { MemberState, PoolStatus, Quorum } from 'rearguard';
-import { element, say } from './element.js';
+import { element, say } from '../shared/element.js';
 import { type BusyHistory, sparkline } from './history.js';
 
 const WIDTH = 96;

@@ -1,7 +1,7 @@
 import type { PoolStatus, Quorum } from 'rearguard';
 import { combineLatest, type Subscription, timer } from 'rxjs';
+import { byId, say } from '../shared/element.js';
 import { Crew } from './crew.js';
-import { byId, say } from './element.js';
 import { BusyHistory } from './history.js';
 import type { Log } from './log.js';
 import type { MemberList } from './member-list.js';

@@ -1,6 +1,6 @@
 import type { PoolStatus } from 'rearguard';
+import { element, say } from '../shared/element.js';
 import { IN_HAND, QUEUE_CAPACITY } from './crew.js';
-import { element, say } from './element.js';
 
 interface Bar {
   readonly fill: HTMLElement;

@@ -1,0 +1,41 @@
+import { openPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import type { Observable } from 'rxjs';
+import type { Filter } from './image.worker.js';
+
+export interface Thumbnail {
+  readonly file: File;
+  readonly blob: Blob;
+}
+
+const worker: WorkerOf<typeof import('./image.worker.js')> = () =>
+  new Worker(new URL('./image.worker.ts', import.meta.url), { type: 'module' });
+
+// Each worker holds one full-size photo at a time. In a component, call `pool.terminate()` when it is destroyed.
+const pool = openPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4) });
+
+/**
+ * Emits a filtered thumbnail for each file. A file that fails goes to `onFailure`, and the others continue.
+ * Unsubscribing cancels both stages.
+ */
+export function createThumbnails(
+  files: readonly File[],
+  filter: Filter,
+  onFailure: (file: File, error: Error) => void,
+): Observable<Thumbnail> {
+  return pullFrom(files).pipe(
+    solveWith(pool, {
+      solver: 'resize',
+      // If the filter falls behind, decoding pauses, so raw pixels cannot pile up between the stages.
+      resultBytes: 8 * 1024 * 1024,
+      processResult: (pixels, file) => ({ file, pixels }),
+      deadLetters: ({ task, error }) => onFailure(task, error),
+    }),
+    solveWith(pool, {
+      solver: 'applyFilter',
+      payload: ({ pixels }) => ({ pixels, filter }),
+      transferTask: ({ pixels }) => [pixels.data.buffer],
+      processResult: (blob, { file }) => ({ file, blob }),
+      deadLetters: ({ task, error }) => onFailure(task.file, error),
+    }),
+  );
+}

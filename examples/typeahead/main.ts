@@ -1,0 +1,32 @@
+import { openPool, type WorkerOf } from 'rearguard';
+import { catchError, distinctUntilChanged, fromEvent, map, of, scan, startWith, switchMap } from 'rxjs';
+import { addShard, NEW_SEARCH, tasksFor } from './search.js';
+import { input, render, renderPoolStatus } from './view.js';
+
+const worker: WorkerOf<typeof import('./search.worker.js')> = () =>
+  new Worker(new URL('./search.worker.ts', import.meta.url), { type: 'module' });
+
+// The pool outlives the searches, so the workers index the data only once. Each has its own copy, hence the cap.
+// In a component, call `pool.terminate()` when it is destroyed.
+const pool = openPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4) });
+
+/** Emits the best matches so far after each shard. Unsubscribing cancels the remaining shards. */
+function search(query: string) {
+  // With `ordered`, equally good matches are ranked the same way every time.
+  return pool.solve(tasksFor(query), { ordered: true }).pipe(
+    scan(addShard, NEW_SEARCH),
+    startWith(NEW_SEARCH),
+    catchError((error: Error) => of(error)),
+  );
+}
+
+fromEvent(input, 'input')
+  .pipe(
+    startWith(null),
+    map(() => input.value.trim()),
+    distinctUntilChanged(),
+    switchMap((query) => (query ? search(query) : of(null))),
+  )
+  .subscribe(render);
+
+pool.status$.subscribe(renderPoolStatus);
