@@ -113,11 +113,14 @@ export async function serveExampleDev(name: string): Promise<Served> {
 /** Forbids, among others, to make code from strings. */
 const STRICT = { 'Content-Security-Policy': "default-src 'self'" };
 
+/** Vite's 304 responses lack the isolation headers: see findings/webkit-blocks-revalidated-worker.sh. */
+const NO_CACHE = { 'Cache-Control': 'no-store' };
+
 /** The page as it was built. */
 export async function servePreview(home: string, serving: Serving): Promise<Served> {
   const warnings: string[] = [];
   const config = configOf(home, serving, warnings);
-  const headers = { ...config.preview?.headers, ...(serving.isStrict && STRICT) };
+  const headers = { ...config.preview?.headers, ...NO_CACHE, ...(serving.isStrict && STRICT) };
   const server = await preview({ ...config, preview: { ...config.preview, headers } });
   return { url: urlOf(server.httpServer.address(), serving), warnings, close: () => server.close() };
 }

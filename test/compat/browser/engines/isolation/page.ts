@@ -1,6 +1,7 @@
 import { openPool } from 'rearguard';
 
-export async function double(n: number) {
-  await using pool = openPool<number, unknown>(() => new Worker('/double.worker.js', { type: 'module' }), { size: 1 });
+export async function double(n: number, firstScripts: string[] = []) {
+  const worker = () => new Worker(firstScripts.shift() ?? '/double.worker.js', { type: 'module' });
+  await using pool = openPool<number, unknown>(worker, { size: 1 });
   return await pool.run(n);
 }
