@@ -151,6 +151,9 @@ export class Watchdog {
     if (!others.canRerun) return undefined;
     const isUnabortable = started && worker.ignoresAbort && !worker.closable.has(lease);
     if (isUnabortable && this.hasElapsed(UNABORTABLE_GRACE_MS, since)) return 'its task was aborted';
+    // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
+    if (!running && this.hasRealWorkers && state.control.isStopping && this.ignoresPing(worker, cancelGraceMs))
+      return overdue(cancelGraceMs);
     const isInTheWay =
       cause === 'cancel' && this.delaysWork(task, others) && this.isBlocked(worker, lease, running, others);
     return isInTheWay && this.hasElapsed(cancelGraceMs, since) ? overdue(cancelGraceMs) : undefined;
@@ -169,14 +172,17 @@ export class Watchdog {
 
   /** Terminating a worker repeats its other running tasks. So it must have none, or its event loop must be blocked. */
   private isBlocked(worker: WorkerLeases, cancelled: LeaseId, running: Running, { lastStarted }: OtherTasks): boolean {
-    const { state } = this;
     if (lastStarted === undefined) return true;
+    // A task that has started later may be the one that blocks, so it gets more time to finish.
+    return this.ignoresPing(worker, running && lastStarted > cancelled ? this.graceMs : this.cancelGraceMs);
+  }
+
+  private ignoresPing(worker: WorkerLeases, graceMs: number): boolean {
+    const { state } = this;
     if (worker.pingedAt === undefined) {
       worker.pingedAt = state.now;
       state.control.send(worker.id, { type: 'return', count: 0 });
     }
-    // A task that has started later may be the one that blocks, so it gets more time to finish.
-    const graceMs = running && lastStarted > cancelled ? this.graceMs : this.cancelGraceMs;
     return this.hasElapsed(Math.max(graceMs, POLL_MS), worker.pingedAt);
   }
 

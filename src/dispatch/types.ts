@@ -39,6 +39,8 @@ export interface DispatcherConfig {
 
 /** What the dispatcher asks of the workers. */
 export interface WorkerControl {
+  /** Whether the workers have been told to stop. */
+  readonly isStopping: boolean;
   /** Returns the serialized size in bytes. Throws, and sends nothing, if a value cannot be cloned. */
   send(worker: WorkerId, frame: DownFrame, transfer?: TransferList): number;
   /** Returns the revoked leases, or undefined if they will arrive in a `returned` frame. */

@@ -265,7 +265,8 @@ export interface PoolOptions {
    * Milliseconds that a solver has to stop an aborted task, from 0. After that its worker is terminated and replaced.
    *
    * It applies after a `timeout`, and after a cancellation while the cancelled task blocks its worker and other work is
-   * waiting. Otherwise a cancelled task has `stopTimeout`, within its own `timeout`.
+   * waiting, or the pool is stopping in a page without cross-origin isolation.
+   * Otherwise a cancelled task has `stopTimeout`, within its own `timeout`.
    *
    * Default: 1,000 after a timeout, and 250 after a cancellation. With `concurrency`, it is 1,000 if a task that has
    * started later may be the one that blocks.
