@@ -1,3 +1,4 @@
+import { DEVELOPMENT } from '#development';
 import type { LeaseId } from '../../base/contract/task.js';
 import { clearInterval, queueMicrotask, setInterval } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
@@ -7,6 +8,8 @@ import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../pl
 import { postWithTransfer } from '../post-with-transfer.js';
 import { noticeOf, POOL_HELLO } from '../thread-notices.js';
 import { warnOnce } from './console-warnings.js';
+import { findMistake, recordScriptUrl } from './script-checks.js';
+import { FACTORY_FORM } from './worker-forms.js';
 
 interface WorkerEvent {
   readonly data: unknown;
@@ -28,26 +31,29 @@ interface UrlOfBundle extends URL {
 }
 
 const HELLO_INTERVAL_MS = 20;
+/** Matches what engines report for a script that is not bundled, or that is started without `type: 'module'`. */
+const MODULE_ERROR = /SyntaxError|\bmodule\b/i;
+
+const usedWorkers = /* @__PURE__ */ new WeakSet<WebWorker>();
 
 /**
  * Starts a Web Worker. Browsers have no event for the end of a worker, so the two calls that end one report it:
  * `terminate` here, and `close` inside the worker.
  */
 export function startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
-  const worker = createWorker(source, options);
+  const worker = DEVELOPMENT ? recordScriptUrl(() => createWorker(source, options)) : createWorker(source, options);
   // The application may keep the worker, so all listeners are removed at the end.
   const listeners = new AbortController();
   const { signal } = listeners;
   const on = (type: string, listener: (event: WorkerEvent) => void): void =>
     worker.addEventListener(type, listener, { signal });
 
-  // The first message waits until the script has run. A script with a top-level `await` misses it, so it is repeated.
-  worker.postMessage(POOL_HELLO);
-  const helloTimer = setInterval(() => worker.postMessage(POOL_HELLO), HELLO_INTERVAL_MS);
+  const loading = new AbortController();
+  sendHello(worker, loading.signal);
 
   const exit = (running?: readonly LeaseId[]): void => {
     if (signal.aborted) return;
-    clearInterval(helloTimer);
+    loading.abort();
     listeners.abort();
     events.exit(undefined, running);
   };
@@ -56,11 +62,20 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     terminate();
     queueMicrotask(() => exit());
   };
+  const fail = (message: string): void => {
+    events.error(new Error(message));
+    worker.terminate();
+  };
+  if (DEVELOPMENT) {
+    void findMistake(worker, source.kind === 'url', loading.signal).then((mistake) => {
+      if (mistake && !loading.signal.aborted) fail(mistake);
+    });
+  }
 
   on('message', ({ data }) => {
     const notice = noticeOf(data);
     // An ordinary threads.js worker sends no notices.
-    if (notice || isExposeMessage(data)) clearInterval(helloTimer);
+    if (notice || isExposeMessage(data)) loading.abort();
     if (notice?.type === 'died') events.error(decodeError(notice.error));
     if (notice?.type === 'died' || notice?.type === 'closed') exit(notice.running);
     else events.message(data);
@@ -68,8 +83,8 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
   on('messageerror', () => events.unreadable(new Error('a message could not be read')));
   on('error', (event) => {
     event.preventDefault();
-    events.error(new Error(describeErrorEvent(event)));
-    worker.terminate();
+    const isMisconfigured = !loading.signal.aborted && (!event.message || MODULE_ERROR.test(event.message));
+    fail(describeErrorEvent(event) + (isMisconfigured ? `. Bundlers need the form ${FACTORY_FORM}` : ''));
   });
   return {
     post: (data, transfer) => postWithTransfer(worker, data, transfer, warnOnce),
@@ -82,9 +97,20 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
 function createWorker(source: WorkerSource, { name }: ThreadOptions): WebWorker {
   if (source.kind === 'url') return new Worker(source.url, { type: 'module', ...(source.url as UrlOfBundle), name });
   const worker = source.create() as WebWorker | undefined;
-  if (typeof worker?.postMessage === 'function' && typeof worker.terminate === 'function') return worker;
-  terminateStrayWorker(worker);
-  throw new TypeError('the worker factory must return a Worker');
+  if (typeof worker?.postMessage !== 'function' || typeof worker.terminate !== 'function') {
+    terminateStrayWorker(worker);
+    throw new TypeError('the worker factory must return a Worker');
+  }
+  if (usedWorkers.has(worker)) throw new TypeError(`the worker factory must create a new Worker: ${FACTORY_FORM}`);
+  usedWorkers.add(worker);
+  return worker;
+}
+
+/** The first message waits until the script has run. A script with a top-level `await` misses it, so it is repeated. */
+function sendHello(worker: WebWorker, until: AbortSignal): void {
+  worker.postMessage(POOL_HELLO);
+  const timer = setInterval(() => worker.postMessage(POOL_HELLO), HELLO_INTERVAL_MS);
+  until.addEventListener('abort', () => clearInterval(timer));
 }
 
 /** Describes an error that the worker could not report itself. There is no message if the script could not be fetched. */

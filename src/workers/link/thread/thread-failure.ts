@@ -72,6 +72,7 @@ export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
   const hint = what.includes('expose() called more than once')
     ? `: in a bundle, a worker cannot call both expose of threads.js and ${of.call}`
     : (loadHints?.forError(error) ?? '');
+  if (!loadHints) return { what: `could not load ${of.file ?? 'its script'} (${describeThrown(error)})${hint}`, cause };
   return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
 }
 

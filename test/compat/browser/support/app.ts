@@ -12,11 +12,11 @@ export const ISOLATION = {
 };
 
 /** A copy of the test's page with the built package among its `node_modules`, as a user has it. */
-export function installApp(name: string): string {
+export function installApp(name: string, folder = 'app'): string {
   const home = join(ROOT, 'build/browser', name);
   rmSync(home, { recursive: true, force: true });
   mkdirSync(join(home, 'node_modules/rearguard'), { recursive: true });
-  cpSync(join(ROOT, 'test/compat/browser/app'), home, { recursive: true });
+  cpSync(join(ROOT, 'test/compat/browser', folder), home, { recursive: true });
   cpSync(join(ROOT, 'package.json'), join(home, 'node_modules/rearguard/package.json'));
   cpSync(join(ROOT, 'dist'), join(home, 'node_modules/rearguard/dist'), { recursive: true });
   return home;

@@ -1,0 +1,32 @@
+import { openPool } from 'rearguard';
+import DoubleWorker from './double.worker.js?worker';
+import workerUrl from './double.worker.js?worker&url';
+
+const factory = () => new Worker(new URL('./double.worker.js', import.meta.url), { type: 'module' });
+
+async function run(worker) {
+  const pool = openPool(worker, { size: 1, startTimeout: 3_600_000 });
+  const result = await pool.run(21);
+  await pool.close();
+  return result;
+}
+
+export const forms = {
+  'a factory': () => run(factory),
+  'the URL that the plugin generates': () => run(new URL(workerUrl, import.meta.url)),
+  'the URL of a bundled file': () => run(new URL('/bundled.js', location.href)),
+  'a script with a slow top-level await': () =>
+    run(() => new Worker(new URL('./late.worker.js', import.meta.url), { type: 'module' })),
+  'the URL of a source file': () => run(new URL('./double.worker.js', import.meta.url)),
+  'a URL that leads to the fallback page': () => run(() => new Worker('/missing', { type: 'module' })),
+  'a module that is started as a classic script': () =>
+    run(() => new Worker(new URL('./double.worker.js', import.meta.url))),
+  'a plain module': () => run(() => new Worker(new URL('./plain.worker.js', import.meta.url), { type: 'module' })),
+  'a Worker instance': () => run(factory()),
+  'a ?worker constructor': () => run(DoubleWorker),
+  async 'a factory that reuses its Worker'() {
+    const worker = factory();
+    await run(() => worker);
+    return run(() => worker);
+  },
+};

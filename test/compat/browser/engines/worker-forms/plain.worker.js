@@ -1,0 +1,3 @@
+import { double } from './double.js';
+
+export default (n) => double(n);
