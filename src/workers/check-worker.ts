@@ -1,6 +1,7 @@
+import { DEVELOPMENT } from '#development';
+import { suggestForString, WORKER_FORMS } from '#platform';
 import type { LinkFault } from '../base/contract/link-fault.js';
 import type { Solve, SolverHooks, SolverOffer } from '../base/contract/solver.js';
-import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { asGiven } from '../base/interop/pollution.js';
@@ -29,9 +30,6 @@ export type CheckedWorker<T = unknown, R = unknown> =
       readonly links?: InlineLinks;
     };
 
-const WANTED =
-  "a URL such as new URL('./solve.worker.js', import.meta.url), a function that makes a worker, or a solver";
-
 export const serializerRule: Rule<Serializer | undefined> = or(
   need('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
 );
@@ -51,13 +49,6 @@ export const isClass = (given: object): boolean =>
 /** The correct form to suggest if a worker class was given. */
 export const suggestFactory = ({ name }: { readonly name: string }): string =>
   `a function that makes a worker: () => new ${name || 'Worker'}(…), not the class itself`;
-
-/** The correct form to suggest if a string was given. */
-export function suggestUrl(given: string): string {
-  if (/^[a-z]:[\\/]/i.test(given)) return `a URL, not a path: pathToFileURL(${describeValue(given)}) of node:url`;
-  const isWhole = /^[a-z][a-z\d+.-]+:/i.test(given);
-  return `a URL, not a string: new URL(${describeValue(given)}${isWhole ? '' : ', import.meta.url'})`;
-}
 
 /** Returns the given URL, or `undefined` if it is none. Throws if no worker can be started from it. */
 export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
@@ -82,15 +73,15 @@ export function checkWorkerUrl(option: string, given: unknown, allowedProtocols:
 export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
   return reading('worker', worker, () => {
     if (worker === undefined || worker === null)
-      throw new OptionError('worker', worker, `worker is missing: give ${WANTED}`);
+      throw new OptionError('worker', worker, `worker is missing: give ${WORKER_FORMS}`);
     if (typeof worker === 'function') {
       if (isClass(worker)) throw refusal('worker', worker, suggestFactory(worker));
       return worker.length === 0
         ? { kind: 'factory', create: worker as () => unknown }
         : { kind: 'inline', solve: worker as Solve<T, R>, hooks: {}, faults: [], isBare: true };
     }
-    if (typeof worker === 'string') throw refusal('worker', worker, suggestUrl(worker));
-    if (isThenable(worker)) throw refusal('worker', worker, `${WANTED}, not a promise of it`);
+    if (typeof worker === 'string') throw refusal('worker', worker, suggestForString(worker));
+    if (DEVELOPMENT && isThenable(worker)) throw refusal('worker', worker, `${WORKER_FORMS}, not a promise of it`);
     const url = checkWorkerUrl('worker', worker, allowedProtocols);
     if (url) return { kind: 'url', url };
     const { solve, hooks = {}, faults = [], links, tasks, postMessage } = asGiven(worker as Record<string, unknown>);
@@ -107,11 +98,16 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
         ...(typeof links === 'function' && { links: links as InlineLinks }),
       };
     }
+    if (!DEVELOPMENT) throw refusal('worker', worker, WORKER_FORMS);
     if (typeof tasks === 'function') throw refusal('worker', worker, 'what exposeSolver returned, not exposeScheduler');
     if (typeof postMessage === 'function')
       throw refusal('worker', worker, 'a function that makes workers: () => new Worker(…)');
     const name = exportedSolver(worker);
-    throw refusal('worker', worker, name === undefined ? WANTED : `the solver of the module: its export "${name}"`);
+    throw refusal(
+      'worker',
+      worker,
+      name === undefined ? WORKER_FORMS : `the solver of the module: its export "${name}"`,
+    );
   });
 }
 

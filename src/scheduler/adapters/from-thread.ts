@@ -1,5 +1,5 @@
 import { inlineScheduler } from '#inline';
-import { workerProtocols } from '#platform';
+import { suggestForString, workerProtocols } from '#platform';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import type {
@@ -21,7 +21,7 @@ import type { EncodedError } from '../../base/wire/worker-frames.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { reading, refusal } from '../../platform/option-rules.js';
-import { checkWorkerUrl, isClass, suggestFactory, suggestUrl } from '../../workers/check-worker.js';
+import { checkWorkerUrl, isClass, suggestFactory } from '../../workers/check-worker.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../../workers/link/scheduler-link.js';
 import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
 import { failedSource, reportReleaseError, withAdapter } from '../source-lifecycle.js';
@@ -135,7 +135,7 @@ const WANTED =
  */
 function checkThread(worker: unknown, allowedProtocols: readonly string[]): CheckedThread {
   return reading(OPTION, worker, () => {
-    if (typeof worker === 'string') throw refusal(OPTION, worker, suggestUrl(worker));
+    if (typeof worker === 'string') throw refusal(OPTION, worker, suggestForString(worker));
     if (typeof worker === 'function' && isClass(worker)) throw refusal(OPTION, worker, suggestFactory(worker));
     if (typeof worker === 'function' && worker.length === 0) {
       return { kind: 'factory', create: worker as () => unknown };

@@ -49,6 +49,7 @@ test.each([
   ['a URL that leads to the fallback page', FACTORY],
   ['a module that is started as a classic script', FACTORY],
   ['a factory that reuses its Worker', FACTORY],
+  ['a string', FACTORY],
   ['a plain module', 'export default exposeSolver('],
   ['a Worker instance', '() => new Worker('],
   ['a ?worker constructor', '() => new '],

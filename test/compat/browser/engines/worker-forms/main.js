@@ -22,6 +22,7 @@ export const forms = {
   'a module that is started as a classic script': () =>
     run(() => new Worker(new URL('./double.worker.js', import.meta.url))),
   'a plain module': () => run(() => new Worker(new URL('./plain.worker.js', import.meta.url), { type: 'module' })),
+  'a string': () => run('./double.worker.js'),
   'a Worker instance': () => run(factory()),
   'a ?worker constructor': () => run(DoubleWorker),
   async 'a factory that reuses its Worker'() {
