@@ -1,8 +1,7 @@
 // How many tasks share a message, and how that message is built.
 
+import { cloneError, snapshot } from '#codec';
 import type { Task } from '../base/contract/task.js';
-import { cloneError } from '../base/serialization/clone-error.js';
-import { snapshot } from '../base/serialization/pack-values.js';
 import { encodeWith, keptBytes } from '../base/serialization/serializer.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';

@@ -3,7 +3,6 @@ import type { Observer } from '../base/contract/pool-observer.js';
 import type { ResourceLimits } from '../base/contract/pool-options.js';
 import type { LeaseId, WorkerId } from '../base/contract/task.js';
 import type { TransferList } from '../base/contract/transfer-list.js';
-import type { Packed } from '../base/serialization/value-format.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import type { LeaseBlock, RunningLease } from '../base/wire/shared-lease-state.js';
 import type { SharedMemory } from '../base/wire/shared-memory.js';
@@ -175,7 +174,7 @@ export interface Control {
    */
   connect(wire: WorkerWire, welcome: WorkerInit): number | undefined;
   /** Starts the thread as a scheduler. */
-  schedule(wire: WorkerWire, data: Packed, checkClones: boolean | 'warn'): void;
+  schedule(wire: WorkerWire, data: unknown, checkClones: boolean | 'warn'): void;
 }
 
 /** Makes an observer that publishes the events of the pool with this name to the whole process. */

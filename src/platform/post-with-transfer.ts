@@ -1,5 +1,5 @@
 import type { TransferList } from '../base/contract/transfer-list.js';
-import { isDetached } from '../base/serialization/value-writer.js';
+import { isDetached } from '../base/serialization/detach.js';
 
 /** A `MessagePort` of Node or of a browser. */
 export interface TransferPort {

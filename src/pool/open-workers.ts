@@ -13,8 +13,8 @@ import {
   warnOnce,
 } from '#platform';
 import { argumentsOf } from '../base/interop/foreign-solver.js';
-import { cloneOption } from '../base/serialization/clone-option.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
+import { cloneOption } from '../base/wire/clone-option.js';
 import { sampleOf } from '../base/wire/serializer-sample.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';

@@ -4,7 +4,7 @@ import { captureContext, channels } from '#platform';
 import type { LogLine } from '../base/contract/log-line.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import { queueMicrotask } from '../base/interop/real-timers.js';
-import { cloneOption } from '../base/serialization/clone-option.js';
+import { cloneOption } from '../base/wire/clone-option.js';
 import { serializerMisfit } from '../base/wire/serializer-sample.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';

@@ -1,3 +1,4 @@
+import { discard } from '#codec';
 import type { LeaseId } from '../base/contract/task.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 
@@ -40,7 +41,9 @@ export class Backlog {
 
   /** Drops the rest of the first batch. Returns its leases. */
   dropFirst(): LeaseId[] {
-    return leasesOf(this.batches.shift() as Batch);
+    const batch = this.batches.shift() as Batch;
+    discard(batch.frame.values);
+    return leasesOf(batch);
   }
 
   /** Gives back up to `count` tasks, the last ones first. */
@@ -49,6 +52,7 @@ export class Backlog {
     for (const batch of [...this.batches].reverse()) {
       while (leases.length < count && batch.end > batch.at && !batch.frame.isMoved)
         leases.push(batch.frame.first + --batch.end);
+      discard(batch.frame.values.slice(batch.end));
     }
     this.batches = this.batches.filter(({ at, end }) => at < end);
     return leases;

@@ -1,5 +1,6 @@
+import { discard } from '#codec';
 import type { LeaseId } from '../base/contract/task.js';
-import type { Outbox } from './outbox.js';
+import type { Outbox } from '../base/wire/codec-types.js';
 import type { ThreadEnv } from './thread-env.js';
 
 const INTERVAL_MS = 50;
@@ -13,7 +14,7 @@ function startTimeout(work: () => void, ms: number): () => void {
 
 /** Limits how often one attempt sends its progress, like a token bucket. Of the reports that wait, the latest wins. */
 export class ProgressThrottle {
-  private pending: { readonly value: unknown; readonly version: number } | undefined;
+  private pending: { readonly value: unknown; readonly version: number | undefined } | undefined;
   private nextAt = Number.NEGATIVE_INFINITY;
   private cancelTimer: (() => void) | undefined;
   private readonly env: ThreadEnv;
@@ -28,7 +29,8 @@ export class ProgressThrottle {
 
   report(value: unknown): void {
     const waitMs = this.nextAt - this.env.now();
-    this.pending = { value, version: waitMs > 0 ? this.outbox.deferProgress(this.lease, value) : 0 };
+    discard(this.pending?.value);
+    this.pending = { value, version: waitMs > 0 ? this.outbox.buffer?.deferProgress(this.lease, value) : 0 };
     if (waitMs > 0) this.cancelTimer ??= (this.env.startTimer ?? startTimeout)(() => this.flush(), waitMs);
     else this.flush();
   }
@@ -41,5 +43,6 @@ export class ProgressThrottle {
     if (!pending) return;
     this.nextAt = Math.max(this.nextAt, this.env.now() - (BURST - 1) * INTERVAL_MS) + INTERVAL_MS;
     this.outbox.progress(this.lease, pending.value, pending.version);
+    discard(pending.value);
   }
 }

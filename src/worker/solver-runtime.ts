@@ -4,8 +4,8 @@ import { decodeWith } from '../base/serialization/serializer.js';
 import { decodeError } from '../base/wire/decode-error.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
-import { canRead, type Sample, sampleOf } from '../base/wire/serializer-sample.js';
-import type { DownFrame, TasksFrame } from '../base/wire/worker-frames.js';
+import { canRead, sampleOf } from '../base/wire/serializer-sample.js';
+import type { DownFrame, Sample, TasksFrame } from '../base/wire/worker-frames.js';
 import { callHook, callMaybeAsync, serializerOf } from './hooks.js';
 import { TaskRunner } from './task-runner.js';
 import type { ThreadEnv } from './thread-env.js';
@@ -121,7 +121,8 @@ export class SolverRuntime {
 
   /** Called after printed output was posted. No later result may reach the pool before it. */
   outputSent(): void {
-    this.runner.outbox.followsOutput = true;
+    const { buffer } = this.runner.outbox;
+    if (buffer) buffer.followsOutput = true;
   }
 
   private get isOver(): boolean {

@@ -1,11 +1,11 @@
+import { snapshot } from '#codec';
 import type { TaskContext } from '../base/contract/solver.js';
 import type { LeaseId } from '../base/contract/task.js';
-import { snapshot } from '../base/serialization/pack-values.js';
 import type { Serializer } from '../base/serialization/serializer.js';
+import type { Outbox } from '../base/wire/codec-types.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { isAborted } from './lease-state-writer.js';
-import type { Outbox } from './outbox.js';
 import { ProgressThrottle } from './progress-throttle.js';
 import type { ThreadEnv } from './thread-env.js';
 import type { WorkerHealth } from './worker-health.js';

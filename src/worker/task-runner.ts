@@ -1,21 +1,21 @@
+import { createOutbox, discard, ThreadMemory } from '#codec';
 import type { Solve, SolverModule } from '../base/contract/solver.js';
 import type { LeaseId } from '../base/contract/task.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { decodeWith } from '../base/serialization/serializer.js';
+import type { Outbox } from '../base/wire/codec-types.js';
 import { decodeError, restMsOf } from '../base/wire/decode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
-import { ThreadMemory } from '../base/wire/shared-memory.js';
 import { TaskClaims } from '../base/wire/task-claims.js';
 import type { TasksFrame } from '../base/wire/worker-frames.js';
 import { Backlog, type Batch } from './backlog.js';
 import { serializerOf } from './hooks.js';
 import { markBegun, markEnded } from './lease-state-writer.js';
-import { Outbox } from './outbox.js';
 import { createEmitter, type SourceKind, sourceKindOf } from './streaming/create-emitter.js';
 import type { ResultEmitter } from './streaming/result-emitter.js';
 import { RunningTask, type TaskWorker } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
-import { WorkerHealth } from './worker-health.js';
+import { ErrorSnapshot, WorkerHealth } from './worker-health.js';
 
 /** Longest time that a control frame waits for tasks, unless one task holds the thread longer. */
 const TURN_MS = 5;
@@ -62,7 +62,7 @@ export class TaskRunner {
     this.holdsAnswers = shared !== undefined && (init.abortTimeoutMs ?? 0) >= 5 * FLUSH_MS;
     this.env = env;
     this.claims = shared && new TaskClaims(shared);
-    this.outbox = new Outbox(init, env, shared, serializer);
+    this.outbox = createOutbox(init, env, shared, serializer);
     this.worker = {
       ...init,
       serializer,
@@ -142,7 +142,7 @@ export class TaskRunner {
   /** Sends the buffered answers and drops the waiting tasks. A task begun now would be blamed for the end of the worker. */
   halt(): void {
     this.backlog.clear();
-    this.outbox.flush();
+    this.outbox.buffer?.flush();
   }
 
   /** Raises the credit of a task that gives several results. */
@@ -201,7 +201,7 @@ export class TaskRunner {
       }
       time = this.runNext(batch, time);
       // The answers of a batch do not wait for the next batch.
-      if (backlog.first && backlog.first !== batch) time = this.flushedAt = outbox.flush();
+      if (backlog.first && backlog.first !== batch) time = this.flushedAt = outbox.buffer?.flush() ?? time;
     }
     if (this.runningCount > 0) this.resumeLater();
     else this.becomeIdle();
@@ -210,7 +210,7 @@ export class TaskRunner {
   /** Sends the last answers and becomes idle: no task waits or runs. */
   private becomeIdle(): void {
     this.state = 'idle';
-    this.outbox.send();
+    this.outbox.buffer?.send();
     this.onIdle();
   }
 
@@ -230,11 +230,11 @@ export class TaskRunner {
   /** Sends the answers, unless the next task can begin at once and they may wait for it. Returns the time. */
   private flushIfDue(time: number): number {
     if (this.holdsAnswers && this.runningCount === 0 && time - this.flushedAt <= FLUSH_MS) {
-      this.outbox.publish();
+      this.outbox.buffer?.publish();
       this.worker.leaseFile?.save();
       return time;
     }
-    this.flushedAt = this.outbox.flush();
+    this.flushedAt = this.outbox.buffer?.flush() ?? time;
     return this.flushedAt;
   }
 
@@ -244,7 +244,7 @@ export class TaskRunner {
     const task = new RunningTask(frame, at, worker, this.runningCount === 0 ? 0 : places.indexOf(undefined), startedAt);
     const { lease } = task;
     // In a process, the claim also saves these two.
-    this.outbox.publish();
+    this.outbox.buffer?.publish();
     markBegun(worker.block, task.place, lease, startedAt + this.toPoolClock);
     // A moved task cannot go back. Its claim would make the link forget the tasks that an unhealthy worker gives back.
     if (!(frame.isMoved && worker.health.needsRecycling) && this.claims?.claim(lease) === false && !frame.isMoved) {
@@ -256,7 +256,7 @@ export class TaskRunner {
     places[task.place] = task;
     this.runningCount++;
     try {
-      if (this.aborted.size > 0) this.throwIfAborted(lease);
+      if (this.aborted.size > 0) this.throwIfAborted(lease, value);
       const result = this.solve(value, task);
       return isThenable(result) ? this.awaitResult(task, result) : this.succeed(task, result, true);
     } catch (error) {
@@ -273,9 +273,11 @@ export class TaskRunner {
     return this.env.now();
   }
 
-  private throwIfAborted(lease: LeaseId): void {
+  private throwIfAborted(lease: LeaseId, value: unknown): void {
     const reason = this.aborted.get(lease);
-    if (this.aborted.delete(lease)) throw reason;
+    if (!this.aborted.delete(lease)) return;
+    discard(value);
+    throw reason;
   }
 
   /** Settles a task that has waited, and goes on. */
@@ -290,7 +292,7 @@ export class TaskRunner {
 
   /** For an entry that is added while other code may run before the next task. */
   private publish(): void {
-    this.outbox.publish();
+    this.outbox.buffer?.publish();
     this.worker.leaseFile?.save();
     this.resumeLater();
   }
@@ -301,7 +303,11 @@ export class TaskRunner {
     // An earlier attempt gave several results, and this one was among them.
     if (task.skip > 0) return this.end(task);
     task.settle();
-    return this.leave(task, this.outbox.result(task, result, isInRow));
+    try {
+      return this.leave(task, this.outbox.result(task, result, isInRow));
+    } catch (error) {
+      return this.leave(task, this.outbox.failure(task, new ErrorSnapshot(error, this.worker).encoded));
+    }
   }
 
   private stream(task: RunningTask, source: object, kind: SourceKind): number {
@@ -326,10 +332,10 @@ export class TaskRunner {
   private fail(task: RunningTask, error: unknown): number {
     task.settle();
     const thrown = this.worker.health.failure(task.lease, error);
-    const time = this.leave(task, this.outbox.failure(task, thrown));
+    const time = this.leave(task, this.outbox.failure(task, thrown.encoded));
     if (restMsOf(thrown.encoded) !== undefined) {
       this.pauses++;
-      this.outbox.flush();
+      this.outbox.buffer?.flush();
       this.env.post({ type: 'paused' });
     }
     return time;
@@ -339,6 +345,7 @@ export class TaskRunner {
   private leave(task: RunningTask, time: number): number {
     this.places[task.place] = undefined;
     this.runningCount--;
+    if (task.children) discard(task.children);
     markEnded(this.worker.block, task.place);
     return time;
   }

@@ -1,17 +1,9 @@
+import { discard, snapshotWithTransfer } from '#codec';
 import type { TransferList } from '../base/contract/transfer-list.js';
-import { TRANSFER, withTransfer } from '../base/interop/moved-value.js';
+import { toMove, unwrapTransfer, type Wrapped, withTransfer } from '../base/interop/moved-value.js';
 import type { CloneRoot } from '../base/serialization/clone-error.js';
-import { pack, snapshot, toMove, unpack } from '../base/serialization/pack-values.js';
 import { encodeWith, type Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
-
-/** What `transfer` returns. */
-export interface Wrapped {
-  readonly value: unknown;
-  readonly list: TransferList;
-  /** The value has been through the serializer, if there is one. */
-  readonly isEncoded?: true;
-}
 
 /**
  * Marks a result, or a task of `exposeScheduler`, so that parts of it move to the main thread instead of being copied.
@@ -27,13 +19,8 @@ export function transfer<T>(value: T, list: TransferList): T {
   return withTransfer(value, list) as T;
 }
 
-/** The wrapper made by `transfer`; undefined for any other value. */
-export function unwrapTransfer(result: unknown): Wrapped | undefined {
-  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER] ? (result as Wrapped) : undefined;
-}
-
 /** Like `transfer`, for a value that must not be encoded again. */
-const encoded = (value: unknown, list: TransferList): Wrapped =>
+const encoded = ({ value, list }: Wrapped): Wrapped =>
   Object.assign(withTransfer(value, list) as Wrapped, { isEncoded: true as const });
 
 /** Like `snapshot`, for a result that may be wrapped by `transfer`. What it moves is taken now. */
@@ -46,16 +33,12 @@ export function snapshotResult(
   const value = encodeWith(rules.serializer, given);
   const moved = rules.remote ? undefined : toMove(list);
   try {
-    if (moved) {
-      const packed = pack(value, rules, moved, root);
-      // A buffer that cannot move would be copied, even if the value does not need it.
-      const needed = moved.filter((item) => (packed as unknown[]).includes(item));
-      const [message, taken] = structuredClone([packed, needed] as const, { transfer: moved as never });
-      return encoded(unpack(message), taken);
-    }
+    if (moved) return encoded(snapshotWithTransfer(root, value, rules, moved));
   } catch {
     // What cannot be moved is copied. What cannot be copied either is named by that.
   }
-  const copy = snapshot(root, value, rules);
-  return rules.serializer ? encoded(copy, []) : copy;
+  return encoded(snapshotWithTransfer(root, value, rules));
 }
+
+/** Closes the media that a result would have transferred, if it is not sent after all. */
+export const discardResult = (result: unknown): void => discard(unwrapTransfer(result)?.list);

@@ -1,17 +1,18 @@
+import { snapshot } from '#codec';
 import type { LeaseId } from '../base/contract/task.js';
-import { snapshot } from '../base/serialization/pack-values.js';
-import { type CloneRules, isProxy } from '../base/serialization/value-format.js';
+import type { CloneRules } from '../base/serialization/value-format.js';
 import { encodeError, TRAP } from '../base/wire/encode-error.js';
 import type { WorkerInit } from '../base/wire/handshake.js';
 import type { EncodedError, EncodedPart } from '../base/wire/worker-frames.js';
 
 /** A thrown value as it is now, without the parts that cannot be cloned. */
 export class ErrorSnapshot {
+  readonly #brand = true;
   readonly encoded: EncodedError;
 
   /** Unlike `instanceof`, this throws for no proxy. */
   static is(thrown: unknown): thrown is ErrorSnapshot {
-    return !isProxy?.(thrown as object) && thrown instanceof ErrorSnapshot;
+    return #brand in Object(thrown);
   }
 
   constructor(thrown: unknown, { remote }: CloneRules) {

@@ -30,6 +30,21 @@ export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
   );
 }
 
+/** Whether `asyncIteratorOf` can read an object. */
+export const isAsyncIterable = (source: Partial<AsyncIterable<unknown> & { getReader: unknown }>): boolean =>
+  typeof (source[Symbol.asyncIterator] ?? source.getReader) === 'function';
+
+/** Opens an async iterable, or a `ReadableStream`, which is not async iterable in WebKit. */
+export function asyncIteratorOf(source: Partial<AsyncIterable<unknown>>): AsyncIterator<unknown> {
+  const open = source[Symbol.asyncIterator];
+  if (open) return iteratorFrom(open.call(source));
+  const reader = (source as ReadableStream).getReader();
+  return {
+    next: () => reader.read() as Promise<IteratorResult<unknown>>,
+    return: async () => ({ done: true, value: await reader.cancel() }),
+  };
+}
+
 /** An iterator whose `return()` ends a pending `next()`. */
 export interface InterruptibleIterator<T> extends AsyncIterator<T> {
   readonly returnEndsReads: true;

@@ -1,14 +1,40 @@
 import type { TransferList } from '../contract/transfer-list.js';
 
 // These pools register their symbols, so neither has to be installed.
-const PISCINA = Symbol.for('Piscina.transferable');
-const TINYPOOL = Symbol.for('Tinypool.transferable');
+const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');
+const TINYPOOL = /* @__PURE__ */ Symbol.for('Tinypool.transferable');
 
 /** Marks what `transfer` returns. It is the same symbol in each copy of this library, because a worker file may load another one than the pool. */
-export const TRANSFER: unique symbol = Symbol.for('rearguard.transfer');
+const TRANSFER = Symbol.for('rearguard.transfer');
 
 /** The wrapper that `transfer` returns. */
 export const withTransfer = (value: unknown, list: TransferList): object => ({ value, list, [TRANSFER]: true });
+
+/** What `transfer` returns. */
+export interface Wrapped {
+  readonly value: unknown;
+  readonly list: TransferList;
+  /** The value has been through the serializer, if there is one. */
+  readonly isEncoded?: true;
+}
+
+/** The wrapper made by `transfer`; undefined for any other value. */
+export function unwrapTransfer(result: unknown): Wrapped | undefined {
+  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER] ? (result as Wrapped) : undefined;
+}
+
+/** A smaller buffer is copied faster than a message travels. */
+const MIN_MOVED_BYTES = 128 * 1024;
+
+/** Returns the objects of a transfer list that are worth moving, or that cannot be copied. Undefined if there are none. */
+export function toMove(list: TransferList | undefined): TransferList | undefined {
+  const moved = list?.filter((item) => {
+    const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
+    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_MOVED_BYTES;
+    return tag !== 'SharedArrayBuffer';
+  });
+  return moved?.length ? [...new Set(moved)] : undefined;
+}
 
 /** Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value. */
 export function unwrapMove(given: unknown): { readonly value: unknown; readonly list: TransferList } | undefined {

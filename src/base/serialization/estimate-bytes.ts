@@ -1,10 +1,9 @@
+import { binaryBytes, isObject, primitiveBytes, WORD } from './binary-bytes.js';
 import { ownValue } from './clone-fault.js';
 
 /** By default, tasks up to this size are pulled as far ahead as `queueCapacity` allows. */
 export const SMALL_TASK_BYTES = 2048;
 
-/** What a number, or the reference to a value, takes. */
-const WORD = 8;
 /** The maximum number of objects that one estimate looks into. */
 const MAX_OBJECTS = 1024;
 /** Primitives and buffers are cheap to measure, so this many are read for each object that the budget allows. */
@@ -27,31 +26,6 @@ export function estimateBytes(value: unknown): number {
   } catch {
     // A proxy, or an object that imitates a known type. Cloning it will report the error.
     return WORD;
-  }
-}
-
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
-
-const primitiveBytes = (value: unknown): number => (typeof value === 'string' ? WORD + value.length : WORD);
-
-/** Returns the size of binary data, or undefined for any other object. */
-function binaryBytes(value: object): number | undefined {
-  // Views of one buffer usually follow each other, so each counts with its part.
-  if (ArrayBuffer.isView(value)) return binaryBytes(value.buffer) && value.byteLength;
-  const binary = value as Record<'byteLength' | 'size' | 'width' | 'height', number>;
-  switch ((value as { [Symbol.toStringTag]?: string })[Symbol.toStringTag]) {
-    case 'ArrayBuffer':
-      return binary.byteLength;
-    case 'SharedArrayBuffer':
-      return 0;
-    case 'Blob':
-    case 'File':
-      return binary.size;
-    case 'ImageData':
-    case 'ImageBitmap':
-      return 4 * binary.width * binary.height;
-    default:
-      return undefined;
   }
 }
 

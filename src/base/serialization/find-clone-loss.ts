@@ -1,5 +1,6 @@
 import { DEVELOPMENT } from '#development';
 import type { TransferList } from '../contract/transfer-list.js';
+import { binaryBytes, isObject } from './binary-bytes.js';
 import {
   below,
   type CloneFault,
@@ -29,8 +30,6 @@ const KEPT_FIELDS = ['name', 'message', 'stack', 'cause'];
 
 /** Types that structured clone supports, but without properties added to them. `String` is missing because a boxed string has a property for each character. */
 const CLONEABLE = ['Map', 'Set', 'Date', 'RegExp', 'Number', 'Boolean', 'BigInt', 'ArrayBuffer', 'SharedArrayBuffer'];
-
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
 const isColumn = (list: readonly unknown[]): boolean =>
   list.length > MIN_COLUMN &&
@@ -169,6 +168,8 @@ function checkSymbolKeys(value: object): CloneFault | undefined {
 
 /** Checks an instance of a class that has no own properties. Either the runtime can clone it, or its state is private and would be lost. */
 function checkOpaque(value: object, tag: string): CloneFault | undefined {
+  // A trial copy of media would be large, and would have to be closed. Node 20 clones a `File` as a `Blob`.
+  if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
   let copy: object;
   try {
     copy = structuredClone(value);

@@ -1,6 +1,7 @@
 import type { TransferList } from '../contract/transfer-list.js';
+import type { Wrapped } from '../interop/moved-value.js';
 import { type CloneRoot, cloneError } from './clone-error.js';
-import { tagOf } from './clone-fault.js';
+import { detach } from './detach.js';
 import { encodeWith, type Serializer } from './serializer.js';
 import type { CloneRules, Packed, PackedMessage } from './value-format.js';
 import { ValueReader } from './value-reader.js';
@@ -13,19 +14,13 @@ export function pack(value: unknown, rules: CloneRules = {}, moved?: TransferLis
   return writer.take();
 }
 
-export const unpack = (message: Packed): unknown => new ValueReader(message).read();
+export const unpack = (message: unknown): unknown => new ValueReader(message as Packed).read();
 
 export function unpackAll(message: PackedMessage): unknown[] {
   const reader = new ValueReader(message);
   const values: unknown[] = [];
   while (!reader.isAtEnd) values.push(reader.read());
   return values;
-}
-
-/** Does to a message what a port would do, without one. */
-export function detach<M>(message: M, moved: TransferList = []): M {
-  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && moved.length === 0) return message;
-  return structuredClone(message, { transfer: [...moved] as never });
 }
 
 /**
@@ -43,15 +38,17 @@ export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, ser
   }
 }
 
-/** A smaller buffer is copied faster than a message travels. */
-const MIN_MOVED_BYTES = 128 * 1024;
-
-/** Returns the objects of a transfer list that are worth moving, or that cannot be copied. Undefined if there are none. */
-export function toMove(list: TransferList | undefined): TransferList | undefined {
-  const moved = list?.filter((item) => {
-    const tag = tagOf(item);
-    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_MOVED_BYTES;
-    return tag !== 'SharedArrayBuffer';
-  });
-  return moved?.length ? [...new Set(moved)] : undefined;
+/** Like `snapshot`, but takes over the `moved` objects. Returns the copy with the objects to transfer when it is sent. */
+export function snapshotWithTransfer(
+  root: CloneRoot,
+  value: unknown,
+  rules: CloneRules,
+  moved?: TransferList,
+): Wrapped {
+  if (!moved) return { value: snapshot(root, value, rules), list: [] };
+  const packed = pack(value, rules, moved, root);
+  // A buffer that cannot move would be copied, even if the value does not need it.
+  const needed = moved.filter((item) => (packed as unknown[]).includes(item));
+  const [message, list] = structuredClone([packed, needed] as const, { transfer: moved as never });
+  return { value: unpack(message), list };
 }

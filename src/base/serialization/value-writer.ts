@@ -3,6 +3,7 @@ import { ByteWriter } from './byte-writer.js';
 import { lossError, refusalOf } from './clone-error.js';
 import { isPlain, isUntagged, kindOf, tagOf } from './clone-fault.js';
 import type { CloneCheck } from './clone-warning.js';
+import { isDetached } from './detach.js';
 import { changesAny, findCloneLoss } from './find-clone-loss.js';
 import { type Covers, coverOverlaps, type Span } from './overlapping-views.js';
 import { SeenObjects } from './seen-objects.js';
@@ -408,15 +409,6 @@ function hasNoGaps(array: readonly unknown[]): boolean {
 
 /** Unlike `slice`, this does not fill the new memory with zeros first. */
 export const copyOfBytes = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
-
-/** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
-export function isDetached(buffer: ArrayBuffer): boolean {
-  try {
-    return buffer.byteLength === 0 && !new Uint8Array(buffer);
-  } catch {
-    return true;
-  }
-}
 
 function withoutCause({ name, message, stack }: Error): Error {
   return structuredClone(Object.assign(new Error(message || undefined), { name, stack }));

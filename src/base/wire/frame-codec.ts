@@ -2,7 +2,7 @@ import type { TransferList } from '../contract/transfer-list.js';
 import { estimateBytes } from '../serialization/estimate-bytes.js';
 import { pack, unpack } from '../serialization/pack-values.js';
 import type { ReaderCache } from '../serialization/reader-cache.js';
-import { isPacked, type Packed } from '../serialization/value-format.js';
+import { isPacked } from '../serialization/value-format.js';
 import { ValueReader } from '../serialization/value-reader.js';
 import type { ValueWriter } from '../serialization/value-writer.js';
 import type { DownFrame, TasksFrame } from './worker-frames.js';
@@ -49,7 +49,7 @@ export function serializedBytes(message: unknown): number {
 export function unpackDown(message: unknown, cache?: ReaderCache): DownFrame {
   if (isPacked(message)) return unpackTasks(new ValueReader(message, cache));
   const frame = message as DownFrame;
-  return frame.type === 'broadcast' ? { type: frame.type, message: unpack(frame.message as Packed) } : frame;
+  return frame.type === 'broadcast' ? { type: frame.type, message: unpack(frame.message) } : frame;
 }
 
 function unpackTasks(reader: ValueReader): TasksFrame {

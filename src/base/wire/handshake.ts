@@ -1,8 +1,8 @@
 import type { PoolOptions } from '../contract/pool-options.js';
 import type { WorkerId } from '../contract/task.js';
-import type { CloneRules, Packed } from '../serialization/value-format.js';
-import type { Sample } from './serializer-sample.js';
+import type { CloneRules } from '../serialization/value-format.js';
 import type { LeaseBlock, LeaseFile } from './shared-lease-state.js';
+import type { Sample } from './worker-frames.js';
 
 /** The configuration that a worker gets once, together with its port. */
 export interface WorkerInit extends CloneRules {
@@ -42,4 +42,4 @@ export const UNREADABLE_FRAME = 'ERR_UNREADABLE_FRAME';
 /** The first frame to a thread or process. It starts it as a worker or as a scheduler. */
 export type StartFrame =
   | { readonly type: 'connect'; readonly welcome: WorkerInit }
-  | { readonly type: 'schedule'; readonly data: Packed; readonly checkClones: boolean | 'warn' };
+  | { readonly type: 'schedule'; readonly data: unknown; readonly checkClones: boolean | 'warn' };

@@ -1,7 +1,5 @@
-import { unpackAll } from '../serialization/pack-values.js';
-import { isPacked } from '../serialization/value-format.js';
-import type { Sample } from './serializer-sample.js';
-import type { EncodedError } from './worker-frames.js';
+import { isPacked, unpackAll } from '#codec';
+import type { EncodedError, Sample } from './worker-frames.js';
 
 /** A frame from the main thread to a scheduler thread. */
 export type SchedulerDownFrame =

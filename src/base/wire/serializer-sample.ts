@@ -1,11 +1,8 @@
+import { pack, unpack } from '#codec';
 import { describeThrown } from '../errors/describe-thrown.js';
 import { OptionError } from '../errors/error-classes.js';
-import { pack, unpack } from '../serialization/pack-values.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
-import type { Packed } from '../serialization/value-format.js';
-
-/** A known value as a serializer has encoded it. Undefined stands for no serializer. */
-export type Sample = Packed | undefined;
+import type { Sample } from './worker-frames.js';
 
 /** What a worker says about its values. */
 export interface SerializerOffer {
@@ -57,7 +54,7 @@ export function serializerMisfit(serializer: Serializer | undefined, offer: Seri
         ? 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module'
         : 'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: give both the same one, synchronous and without state';
   try {
-    if (serializer) decodeWith(serializer, unpack(sampleOf(serializer, 'pool') as Packed));
+    if (serializer) decodeWith(serializer, unpack(sampleOf(serializer, 'pool')));
   } catch (thrown) {
     why += `. Its decode throws ${describeThrown(thrown)}`;
   }

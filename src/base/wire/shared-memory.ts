@@ -1,13 +1,17 @@
+/** Cells of 32 bits that a worker and its link share. */
+export interface SharedCells {
+  /** Reads a cell that the other side writes. The other side sees all earlier stores from now on. */
+  load(cell: number): number;
+  store(cell: number, value: number): void;
+}
+
 /**
  * Memory that a worker and its link share beside the lease block: cells of 32 bits, and the bytes of the outbox. Both
  * sides can use it while the worker runs a loop that receives no messages, and it outlives the worker.
  */
-export interface SharedMemory {
+export interface SharedMemory extends SharedCells {
   /** Where the worker writes its outbox. */
   readonly outbox: Uint8Array;
-  /** Reads a cell that the other side writes. The other side sees all earlier stores from now on. */
-  load(cell: number): number;
-  store(cell: number, value: number): void;
   /** Lets the link see the bytes of the outbox from `from` on, and its new state. */
   publish(from: number, state: number): void;
   /** Copies the first bytes of the outbox. */
@@ -39,22 +43,18 @@ const PROGRESS_VERSION = SHARED_CELLS;
 /** The number of messages that the outbox has sent, and its length, in one cell, so that they are read together. */
 export const outboxState = (messages: number, length: number): number => (messages << 16) | length;
 
-/** Allocates the memory for a thread; undefined if memory cannot be shared. */
-export const createSharedBuffer = (): SharedArrayBuffer | undefined =>
-  typeof SharedArrayBuffer === 'undefined'
-    ? undefined
-    : new SharedArrayBuffer(4 * (SHARED_CELLS + 1) + PROGRESS_BYTES + OUTBOX_BYTES);
+/** Allocates the cells for a thread; undefined if memory cannot be shared. */
+export const createCellBuffer = (extraBytes = 0): SharedArrayBuffer | undefined =>
+  typeof SharedArrayBuffer === 'undefined' ? undefined : new SharedArrayBuffer(4 * (SHARED_CELLS + 1) + extraBytes);
 
-/** The memory that two threads share. */
-export class ThreadMemory implements SharedMemory {
-  readonly outbox: Uint8Array;
-  readonly progress: Uint8Array;
-  private readonly cells: Int32Array;
+/** Like `createCellBuffer`, with room for an outbox. */
+export const createSharedBuffer = (): SharedArrayBuffer | undefined => createCellBuffer(PROGRESS_BYTES + OUTBOX_BYTES);
+
+export class ThreadCells implements SharedCells {
+  protected readonly cells: Int32Array;
 
   constructor(buffer: SharedArrayBuffer) {
     this.cells = new Int32Array(buffer, 0, SHARED_CELLS + 1);
-    this.progress = new Uint8Array(buffer, this.cells.byteLength, PROGRESS_BYTES);
-    this.outbox = new Uint8Array(buffer, this.cells.byteLength + PROGRESS_BYTES);
   }
 
   load(cell: number): number {
@@ -63,6 +63,18 @@ export class ThreadMemory implements SharedMemory {
 
   store(cell: number, value: number): void {
     Atomics.store(this.cells, cell, value);
+  }
+}
+
+/** The memory that two threads share. */
+export class ThreadMemory extends ThreadCells implements SharedMemory {
+  readonly outbox: Uint8Array;
+  readonly progress: Uint8Array;
+
+  constructor(buffer: SharedArrayBuffer) {
+    super(buffer);
+    this.progress = new Uint8Array(buffer, this.cells.byteLength, PROGRESS_BYTES);
+    this.outbox = new Uint8Array(buffer, this.cells.byteLength + PROGRESS_BYTES);
   }
 
   publish(_from: number, state: number): void {

@@ -1,5 +1,5 @@
 import type { LeaseId } from '../contract/task.js';
-import { CLAIMED, MAX_REVOCATIONS, REVOCATIONS, REVOCATIONS_READ, type SharedMemory } from './shared-memory.js';
+import { CLAIMED, MAX_REVOCATIONS, REVOCATIONS, REVOCATIONS_READ, type SharedCells } from './shared-memory.js';
 import type { UpFrame } from './worker-frames.js';
 
 /** The leases from `from` up to, but without, `to`. */
@@ -20,9 +20,9 @@ const leaseOf = (cell: number, near: LeaseId): LeaseId => near + ((cell - near) 
 export class TaskClaims {
   private read = 0;
   private revoked: Leases[] = [];
-  private readonly shared: SharedMemory;
+  private readonly shared: SharedCells;
 
-  constructor(shared: SharedMemory) {
+  constructor(shared: SharedCells) {
     this.shared = shared;
   }
 
@@ -55,9 +55,9 @@ export class RevocableTasks {
   private revocations = 0;
   /** Leases that were claimed while they were revoked. Only the worker knows whether it has begun them. */
   private readonly contested = new Set<LeaseId>();
-  private readonly shared: SharedMemory;
+  private readonly shared: SharedCells;
 
-  constructor(shared: SharedMemory) {
+  constructor(shared: SharedCells) {
     this.shared = shared;
   }
 

@@ -1,6 +1,8 @@
 import type { SolverOffer } from '../contract/solver.js';
 import type { LeaseId } from '../contract/task.js';
-import type { Sample } from './serializer-sample.js';
+
+/** A known value as a serializer has encoded it. Undefined stands for no serializer. */
+export type Sample = object | undefined;
 
 /** One error or value, encoded to be sent to another thread. */
 export type EncodedPart = {

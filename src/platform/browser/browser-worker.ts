@@ -6,10 +6,9 @@ import type { MemoryUse } from '../../base/wire/worker-frames.js';
 import { acceptStart } from '../accept-start.js';
 import type { captureOutput as captureOutputInNode } from '../node/logs/capture-output.js';
 import type { Control, StopWork } from '../platform-types.js';
-import { postWithTransfer } from '../post-with-transfer.js';
 import { isPoolHello, type Notice } from '../thread-notices.js';
 import { exposeThread } from '../threads-js/expose-thread.js';
-import { warnOnce } from './console-warnings.js';
+import { postMessage } from './post-message.js';
 
 interface BrowserPort {
   onmessage: ((event: { data: unknown }) => void) | null;
@@ -116,7 +115,7 @@ export function expose(control: Control): void {
 function connect(control: Control): void {
   const leave = (): void => end({ type: 'closed' });
   const receive = acceptStart(control, {
-    post: (frame, transfer) => postWithTransfer(port, frame, transfer, warnOnce),
+    post: (frame, transfer) => postMessage(port, frame, transfer),
     leave,
     exit: leave,
     beforeClose(stop) {

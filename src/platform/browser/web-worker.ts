@@ -5,9 +5,8 @@ import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.
 import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
-import { postWithTransfer } from '../post-with-transfer.js';
 import { noticeOf, POOL_HELLO } from '../thread-notices.js';
-import { warnOnce } from './console-warnings.js';
+import { postMessage } from './post-message.js';
 import { findMistake, recordScriptUrl } from './script-checks.js';
 import { FACTORY_FORM } from './worker-forms.js';
 
@@ -87,7 +86,7 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     fail(describeErrorEvent(event) + (isMisconfigured ? `. Bundlers need the form ${FACTORY_FORM}` : ''));
   });
   return {
-    post: (data, transfer) => postWithTransfer(worker, data, transfer, warnOnce),
+    post: (data, transfer) => postMessage(worker, data, transfer),
     terminate: async () => worker.terminate(),
     isSafeToTerminate: true,
     keepProcessAlive: () => undefined,

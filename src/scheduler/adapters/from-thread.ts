@@ -10,10 +10,10 @@ import type {
   ThreadScheduler,
 } from '../../base/contract/thread-scheduler.js';
 import { OptionError, SourceError } from '../../base/errors/error-classes.js';
-import { cloneOption } from '../../base/serialization/clone-option.js';
 import { describeLoss, warningOf } from '../../base/serialization/clone-warning.js';
 import { findCloneLoss } from '../../base/serialization/find-clone-loss.js';
 import { decodeWith, type Serializer } from '../../base/serialization/serializer.js';
+import { cloneOption } from '../../base/wire/clone-option.js';
 import { decodeError } from '../../base/wire/decode-error.js';
 import type { SchedulerUpFrame } from '../../base/wire/scheduler-frames.js';
 import { canRead } from '../../base/wire/serializer-sample.js';

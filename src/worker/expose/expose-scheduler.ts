@@ -1,7 +1,7 @@
+import { unpack } from '#codec';
 import { later, now } from '#worker-platform';
 import type { MakeTasks, SchedulerModule } from '../../base/contract/thread-scheduler.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
-import { unpack } from '../../base/serialization/pack-values.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import type { SchedulerDownFrame } from '../../base/wire/scheduler-frames.js';
 import type { WorkerWire } from '../../platform/platform-types.js';

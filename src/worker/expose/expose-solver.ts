@@ -1,3 +1,4 @@
+import { createFrameReader, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
 import {
   afterInitialOutput,
@@ -12,10 +13,6 @@ import {
 } from '#worker-platform';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
-import { unpack } from '../../base/serialization/pack-values.js';
-import { ReaderCache } from '../../base/serialization/reader-cache.js';
-import type { Packed } from '../../base/serialization/value-format.js';
-import { unpackDown } from '../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../base/wire/handshake.js';
 import type { WorkerWire } from '../../platform/platform-types.js';
 import { checkHooks } from '../hooks.js';
@@ -70,9 +67,9 @@ export function exposeModule(module: SolverModule<unknown, unknown>, call: unkno
 function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: WorkerInit): number | undefined {
   if (sent.spread && !module.isForeign)
     throw new TypeError('spread must be left out, because the worker calls exposeSolver: write ([a, b]) => … there');
-  const cache = new ReaderCache(compileRecord);
-  wire.listen((message) => runtime.receive(unpackDown(message, cache)));
-  const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData as Packed) };
+  const readFrame = createFrameReader(compileRecord);
+  wire.listen((message) => runtime.receive(readFrame(message)));
+  const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData) };
   if (DEVELOPMENT && sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
   const captured = captureOutput?.(module, welcome.logs, (output) => {
     wire.post(output);

@@ -1,20 +1,20 @@
+import { cloneError, createTaskWriter } from '#codec';
 import type { MakeTasks } from '../../base/contract/thread-scheduler.js';
 import type { TransferList } from '../../base/contract/transfer-list.js';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
-import { iteratorFrom } from '../../base/interop/iterator-protocol.js';
-import { cloneError } from '../../base/serialization/clone-error.js';
+import { asyncIteratorOf, isAsyncIterable, iteratorFrom } from '../../base/interop/iterator-protocol.js';
+import { toMove, unwrapTransfer } from '../../base/interop/moved-value.js';
 import type { CloneCheck } from '../../base/serialization/clone-warning.js';
-import { toMove } from '../../base/serialization/pack-values.js';
 import { encodeWith, type Serializer } from '../../base/serialization/serializer.js';
 import type { Packed } from '../../base/serialization/value-format.js';
-import { ValueWriter } from '../../base/serialization/value-writer.js';
+import type { TaskWriter } from '../../base/wire/codec-types.js';
 import { encodeError } from '../../base/wire/encode-error.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../base/wire/scheduler-frames.js';
-import { type Sample, sampleOf } from '../../base/wire/serializer-sample.js';
+import { sampleOf } from '../../base/wire/serializer-sample.js';
+import type { Sample } from '../../base/wire/worker-frames.js';
 import { TimeSlice } from '../../platform/time-slice.js';
 import type { ThreadEnv } from '../thread-env.js';
-import { unwrapTransfer } from '../transfer.js';
 import { TaskPuller } from './task-puller.js';
 
 export interface SchedulerEnv extends Pick<ThreadEnv, 'now' | 'later' | 'leave' | 'exit'> {
@@ -39,14 +39,14 @@ export class SchedulerRuntime {
   private readonly make: MakeTasks<unknown, never>;
   private readonly data: unknown;
   private readonly env: SchedulerEnv;
-  private readonly writer: ValueWriter;
+  private readonly writer: TaskWriter;
   private readonly stopper = new AbortController();
 
   constructor(make: MakeTasks<unknown, never>, data: unknown, env: SchedulerEnv) {
     this.make = make;
     this.data = data;
     this.env = env;
-    this.writer = new ValueWriter(env, new Uint8Array(16_384));
+    this.writer = createTaskWriter(env, env.post.bind(env));
   }
 
   /** Calls `tasks`, then reports `ready`. The first task is pulled only after a request. */
@@ -80,7 +80,11 @@ export class SchedulerRuntime {
     return new TaskPuller(
       iterator,
       isAsync,
-      { task: (task) => this.add(task), flush: () => this.flush(), over: (failure) => this.leave('ended', failure) },
+      {
+        task: (task) => this.add(task),
+        flush: () => this.writer.flush(),
+        over: (failure) => this.leave('ended', failure),
+      },
       { turn: new TimeSlice(this.env), later: (work) => this.env.later(work) },
     );
   }
@@ -89,20 +93,13 @@ export class SchedulerRuntime {
   private add(task: unknown): void {
     const { value, list } = unwrapTransfer(task) ?? { value: task };
     try {
-      const moved = toMove(list);
-      if (moved) this.flush();
-      this.writer.write(encodeWith(this.env.serializer, value), moved);
-      if (moved || this.writer.hasNatives) this.flush(moved);
+      this.writer.write(encodeWith(this.env.serializer, value), toMove(list));
     } catch (error) {
-      this.flush();
+      this.writer.flush();
       const thrown = cloneError('task', value, error);
       // An error of `return()` is ignored: the clone error is the cause.
       this.close(() => this.leave('ended', { thrown }));
     }
-  }
-
-  private flush(moved?: TransferList): void {
-    if (this.writer.length > 0) this.env.post(this.writer.take(), moved);
   }
 
   private close(released: (failure: Failure) => void): void {
@@ -124,10 +121,8 @@ function iteratorOf(given: unknown): {
   iterator: Iterator<unknown> | AsyncIterator<unknown>;
 } {
   if (typeof given === 'object' && given !== null) {
-    const { [Symbol.asyncIterator]: makeAsync, [Symbol.iterator]: make } = given as Partial<
-      AsyncIterable<unknown> & Iterable<unknown>
-    >;
-    if (makeAsync) return { isAsync: true, iterator: iteratorFrom(makeAsync.call(given)) };
+    if (isAsyncIterable(given)) return { isAsync: true, iterator: asyncIteratorOf(given) };
+    const make = (given as Partial<Iterable<unknown>>)[Symbol.iterator];
     if (make) return { isAsync: false, iterator: iteratorFrom(make.call(given)) };
   }
   const what = isThenable(given) ? 'a promise: use an async generator' : describeValue(given);

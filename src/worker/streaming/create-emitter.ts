@@ -1,4 +1,5 @@
 import { isObservableLike } from '../../base/interop/foreign-observable.js';
+import { isAsyncIterable } from '../../base/interop/iterator-protocol.js';
 import type { RunningTask } from '../task-context.js';
 import { IteratorEmitter } from './iterator-emitter.js';
 import { ObservableEmitter } from './observable-emitter.js';
@@ -21,7 +22,7 @@ export function sourceKindOf(result: unknown): SourceKind | undefined {
     return undefined;
   const source: Source = result;
   try {
-    if (typeof source[Symbol.asyncIterator] === 'function') return 'async iterable';
+    if (isAsyncIterable(source)) return 'async iterable';
     if (typeof source.next === 'function' && typeof source[Symbol.iterator] === 'function') return 'iterator';
     return isObservableLike(source) ? 'observable' : undefined;
   } catch {

@@ -1,6 +1,7 @@
-import { iteratorFrom, stepOf } from '../../base/interop/iterator-protocol.js';
+import { asyncIteratorOf, iteratorFrom, stepOf } from '../../base/interop/iterator-protocol.js';
 import { callMaybeAsync } from '../hooks.js';
 import type { RunningTask } from '../task-context.js';
+import { discardResult } from '../transfer.js';
 import { ResultEmitter } from './result-emitter.js';
 
 /** The longest time that an iterator may block the event loop, which has to deliver credit and aborts. */
@@ -17,7 +18,7 @@ export class IteratorEmitter extends ResultEmitter {
     super(task);
     this.isAsync = isAsync;
     this.iterator = isAsync
-      ? iteratorFrom((iterable as AsyncIterable<unknown>)[Symbol.asyncIterator]())
+      ? asyncIteratorOf(iterable)
       : iteratorFrom((iterable as Iterable<unknown>)[Symbol.iterator]());
   }
 
@@ -52,7 +53,7 @@ export class IteratorEmitter extends ResultEmitter {
       while (this.state === 'running') {
         if (this.sent >= this.allowed) return this.beginWaiting();
         if (env.now() >= this.sliceEnd) {
-          outbox.flush();
+          outbox.buffer?.flush();
           return env.later(() => this.start());
         }
         const step = this.iterator.next();
@@ -70,6 +71,7 @@ export class IteratorEmitter extends ResultEmitter {
       const step = await pendingStep;
       this.pendingStep = undefined;
       if (this.state === 'running') this.accept(step);
+      else discardResult(step.value);
     } catch (error) {
       return this.finish({ error });
     }

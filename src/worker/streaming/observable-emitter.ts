@@ -1,9 +1,10 @@
+import { sizeOf } from '#codec';
 import { ArrayQueue } from '../../base/collections/array-queue.js';
 import { type ObservableReceiver, subscribeTo, type Teardown } from '../../base/interop/foreign-observable.js';
-import { estimateBytes } from '../../base/serialization/estimate-bytes.js';
+import { unwrapTransfer } from '../../base/interop/moved-value.js';
 import { creditOf } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
-import { snapshotResult, unwrapTransfer } from '../transfer.js';
+import { discardResult, snapshotResult } from '../transfer.js';
 import { ResultEmitter } from './result-emitter.js';
 import { forwardClosed, withoutBuffering } from './synchronous-sources.js';
 
@@ -17,7 +18,7 @@ const ENTRY_BYTES = 32;
 /** The number of teardowns from which closed subscriptions are removed. */
 const SWEEP_AT = 64;
 
-const bytesOf = (result: unknown): number => estimateBytes(unwrapTransfer(result)?.value ?? result) + ENTRY_BYTES;
+const bytesOf = (result: unknown): number => sizeOf((unwrapTransfer(result) ?? { value: result }).value) + ENTRY_BYTES;
 
 /**
  * Streams the values of an Observable, which cannot be paused.
@@ -60,7 +61,7 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
   next(value: unknown): void {
     const { worker, place, lease } = this.task;
     if (this.sent >= this.allowed) this.allow(creditOf(worker.leaseFile?.marks() ?? worker.block, place, lease));
-    if (this.closed) return;
+    if (this.closed) return discardResult(value);
     try {
       if (this.buffered.size === 0 && this.canSend && !worker.outbox.isWriting) this.send(value);
       else this.buffer(value);
@@ -104,7 +105,7 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
   }
 
   protected closeSource(onClosed: () => void): void {
-    this.buffered.clear();
+    while (this.buffered.size > 0) discardResult(this.buffered.take());
     this.unsubscribe();
     onClosed();
   }

@@ -1,5 +1,6 @@
 import { pauseTimer, resumeTimer } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
+import { discardResult } from '../transfer.js';
 
 /** Streams the results of one task to the pool, and keeps account of its credit. */
 export abstract class ResultEmitter {
@@ -42,9 +43,9 @@ export abstract class ResultEmitter {
 
   /** Sends a result. One that cannot be cloned aborts the task. */
   protected send(result: unknown): void {
-    if (this.toSkip > 0) return void this.toSkip--;
     try {
-      this.task.worker.sendPart(this.task, this.sent++, result);
+      if (this.toSkip-- > 0) discardResult(result);
+      else this.task.worker.sendPart(this.task, this.sent++, result);
     } catch (error) {
       this.abort(error);
     }

@@ -5,6 +5,7 @@ import { compileFunction } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import type { TaskContext } from '../../../src/base/contract/solver.js';
 import { type Foreign, foreignSolver } from '../../../src/base/interop/foreign-solver.js';
+import { unwrapTransfer } from '../../../src/base/interop/moved-value.js';
 import {
   callsExpose,
   callsExposeSolver,
@@ -15,7 +16,7 @@ import {
 import { findKind, type KindSearch } from '../../../src/platform/node/loader/find-kind.js';
 import { isOwnCall } from '../../../src/platform/node/loader/own-call.js';
 import { plainModule } from '../../../src/platform/node/loader/plain-module.js';
-import { transfer, unwrapTransfer } from '../../../src/worker/transfer.js';
+import { transfer } from '../../../src/worker/transfer.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 const double = (n: number): number => n * 2;

@@ -1,5 +1,5 @@
 import type { MakeTasks } from '../../../src/base/contract/thread-scheduler.js';
-import { detach } from '../../../src/base/serialization/pack-values.js';
+import { detach } from '../../../src/base/serialization/detach.js';
 import { decodeError } from '../../../src/base/wire/decode-error.js';
 import { readSchedulerFrame, type SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
 import { SchedulerRuntime } from '../../../src/worker/scheduler/scheduler-runtime.js';

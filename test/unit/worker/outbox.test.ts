@@ -2,11 +2,12 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PackedMessage } from '../../../src/base/serialization/value-format.js';
 import { decodeError } from '../../../src/base/wire/decode-error.js';
+import { encodeError } from '../../../src/base/wire/encode-error.js';
 import type { WorkerInit } from '../../../src/base/wire/handshake.js';
+import { BufferedOutbox } from '../../../src/base/wire/outbox.js';
 import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
 import { createSharedBuffer, ThreadMemory } from '../../../src/base/wire/shared-memory.js';
 import type { EncodedError, UpFrame } from '../../../src/base/wire/worker-frames.js';
-import { Outbox } from '../../../src/worker/outbox.js';
 import { runs } from '../../support/property-runs.js';
 
 /** An outbox, its reader, and the messages between them. */
@@ -15,7 +16,7 @@ class Line {
   readonly frames: UpFrame[] = [];
   readonly underWay: PackedMessage[] = [];
   readonly shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
-  readonly outbox = new Outbox(
+  readonly outbox = new BufferedOutbox(
     {} as WorkerInit,
     { post: (message) => this.underWay.push(message as PackedMessage), now: () => this.now, memory: () => undefined },
     this.shared,
@@ -160,7 +161,7 @@ test.each(['goes on', 'dies'])(
           lease += step.gap;
           added.push([lease, step.value]);
           if (step.kind === 'result') line.result(lease, step.value);
-          else if (step.kind === 'failure') outbox.failure(line.attempt(lease), step.value);
+          else if (step.kind === 'failure') outbox.failure(line.attempt(lease), encodeError(step.value));
           else if (step.kind === 'part') outbox.part(lease, 0, step.value);
           else outbox.progress(lease, step.value);
         }

@@ -1,17 +1,23 @@
 import { asyncScheduler, type SchedulerLike } from 'rxjs';
+import {
+  createFrameReader,
+  createPoolCodec,
+  createSharedBuffer,
+  isPacked,
+  serializedBytes,
+  snapshot,
+  ThreadMemory,
+} from '#codec';
 import { captureContext } from '#platform';
 import type { LinkFault } from '../../../base/contract/link-fault.js';
 import type { SolverModule } from '../../../base/contract/solver.js';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
-import { detach, snapshot } from '../../../base/serialization/pack-values.js';
-import { isPacked, type PackedMessage } from '../../../base/serialization/value-format.js';
-import { ValueWriter } from '../../../base/serialization/value-writer.js';
+import { detach } from '../../../base/serialization/detach.js';
+import type { OutboxReader, PoolCodec } from '../../../base/wire/codec-types.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
-import { packDown, serializedBytes, unpackDown } from '../../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../../base/wire/handshake.js';
-import { AnswerReader } from '../../../base/wire/outbox-reader.js';
 import {
   createLeaseBlock,
   type LeaseBlock,
@@ -20,7 +26,6 @@ import {
   runningLeases,
   tagOf,
 } from '../../../base/wire/shared-lease-state.js';
-import { createSharedBuffer, ThreadMemory } from '../../../base/wire/shared-memory.js';
 import { RevocableTasks } from '../../../base/wire/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
 import { MicrotaskGate } from '../../../worker/microtask-gate.js';
@@ -75,8 +80,9 @@ class InlineLink implements Link {
   private readonly whenGone: Promise<void>;
   private readonly block: LeaseBlock | undefined;
   private readonly revocable: RevocableTasks | undefined;
-  private readonly writer: ValueWriter;
-  private readonly answers = new AnswerReader();
+  private readonly codec: PoolCodec<never>;
+  private readonly answers: OutboxReader<never>;
+  private readonly readFrame = createFrameReader();
   /**
    * A thread has no async context of the caller. Without a thread, the runtime runs in the context in which the worker
    * was started.
@@ -95,7 +101,8 @@ class InlineLink implements Link {
     this.block = createLeaseBlock(concurrency);
     const shared = createSharedBuffer();
     this.revocable = shared && new RevocableTasks(new ThreadMemory(shared));
-    this.writer = new ValueWriter({ checkClones });
+    this.codec = createPoolCodec({ checkClones });
+    this.answers = this.codec.createReader();
     this.whenGone = new Promise((resolve) => {
       this.resolveGone = resolve;
     });
@@ -145,8 +152,8 @@ class InlineLink implements Link {
 
   send(frame: DownFrame, transfer?: TransferList): number {
     if (this.phase === 'gone') return 0;
-    const message = detach(packDown(frame, this.writer, transfer), transfer);
-    const copy = unpackDown(message);
+    const message = detach(this.codec.pack(frame, transfer), transfer);
+    const copy = this.readFrame(message);
     if (frame.type === 'tasks' && !transfer) this.revocable?.add(frame.first, frame.values.length);
     if (frame.type === 'abort') markAborted(this.block, frame.leases);
     if (frame.type === 'stop' && frame.abort) markAborted(this.block);
@@ -177,7 +184,7 @@ class InlineLink implements Link {
     return this.dead ? this.runningAtEnd : runningLeases(this.block);
   }
 
-  private post(message: UpFrame | PackedMessage, transfer: TransferList | undefined): void {
+  private post(message: unknown, transfer: TransferList | undefined): void {
     for (const frame of this.framesOf(detach(message, transfer))) {
       const { crash, times, ms } = this.up.next();
       if (crash) return this.crash(frame);
@@ -185,9 +192,10 @@ class InlineLink implements Link {
     }
   }
 
-  private framesOf(message: UpFrame | PackedMessage): UpFrame[] {
+  private framesOf(message: unknown): UpFrame[] {
     if (isPacked(message)) return this.answers.receive(message);
-    return [message.type === 'returned' && this.revocable ? this.revocable.returned(message.leases) : message];
+    const frame = message as UpFrame;
+    return [frame.type === 'returned' && this.revocable ? this.revocable.returned(frame.leases) : frame];
   }
 
   private receive(frame: UpFrame): void {

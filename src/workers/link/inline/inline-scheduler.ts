@@ -1,8 +1,9 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
+import { snapshot } from '#codec';
 import { captureContext } from '#platform';
 import type { MakeTasks } from '../../../base/contract/thread-scheduler.js';
 import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
-import { detach, snapshot } from '../../../base/serialization/pack-values.js';
+import { detach } from '../../../base/serialization/detach.js';
 import type { Serializer } from '../../../base/serialization/serializer.js';
 import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/wire/scheduler-frames.js';
 import { warnOfStuckScheduler } from '../../../platform/stuck-scheduler.js';

@@ -1,12 +1,12 @@
+import { createFrameReader } from '#codec';
 import { afterPendingEvents, now, warnOnce } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { foreignSolver } from '../../../base/interop/foreign-solver.js';
+import { toMove } from '../../../base/interop/moved-value.js';
 import { queueMicrotask } from '../../../base/interop/real-timers.js';
 import { threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
 import type { ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
-import { toMove } from '../../../base/serialization/pack-values.js';
-import { unpackDown } from '../../../base/wire/frame-codec.js';
 import type { StartFrame, WorkerInit } from '../../../base/wire/handshake.js';
 import type { RawThread } from '../../../platform/platform-types.js';
 import { postWithTransfer, type TransferPort } from '../../../platform/post-with-transfer.js';
@@ -33,6 +33,7 @@ export function openBridge(
 ): Bridge {
   const calls = threadsJsCalls(init, { post: (message) => thread.post(message, movable(message)), end });
   const { terminate } = thread;
+  const readFrame = createFrameReader();
   let runtime: SolverRuntime | undefined;
   const start = (welcome: WorkerInit): void => {
     runtime = new SolverRuntime(foreignSolver(calls), welcome, {
@@ -51,7 +52,7 @@ export function openBridge(
   const port: TransferPort = {
     postMessage(frame, transfer = []) {
       const copy = structuredClone(frame, { transfer: transfer as never });
-      queueMicrotask(() => runtime?.receive(unpackDown(copy)));
+      queueMicrotask(() => runtime?.receive(readFrame(copy)));
     },
   };
   return {
@@ -76,7 +77,7 @@ export function openBridge(
 export type OpenBridge = typeof openBridge;
 
 const MOVABLE =
-  /^(ArrayBuffer|MessagePort|OffscreenCanvas|ImageBitmap|VideoFrame|(Readable|Writable|Transform)Stream)$/;
+  /^(ArrayBuffer|MessagePort|OffscreenCanvas|ImageBitmap|VideoFrame|AudioData|(Readable|Writable|Transform)Stream)$/;
 
 /** A message does not tell what was moved with it. The bridge has the only copy of a value, so it moves on all that it can. */
 function movable(value: unknown): TransferList | undefined {

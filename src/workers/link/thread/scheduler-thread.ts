@@ -1,7 +1,7 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
+import { pack } from '#codec';
 import type { SourceStartOptions } from '../../../base/contract/source.js';
 import { type CloneLossFrame, warningOf } from '../../../base/serialization/clone-warning.js';
-import { pack } from '../../../base/serialization/pack-values.js';
 import {
   readSchedulerFrame,
   type SchedulerDownFrame,

@@ -1,15 +1,19 @@
 import type { SchedulerLike } from 'rxjs';
+import {
+  createPoolCodec,
+  createSharedBuffer,
+  isPacked,
+  pack,
+  type SharedMemory,
+  serializedBytes,
+  ThreadMemory,
+} from '#codec';
 import { clockOrigin, compileRecord } from '#platform';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { type CloneLossFrame, type CloneWarning, warningOf } from '../../../base/serialization/clone-warning.js';
-import { pack } from '../../../base/serialization/pack-values.js';
-import { ReaderCache } from '../../../base/serialization/reader-cache.js';
-import { isPacked } from '../../../base/serialization/value-format.js';
-import { ValueWriter } from '../../../base/serialization/value-writer.js';
+import type { OutboxReader, PoolCodec } from '../../../base/wire/codec-types.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
-import { packDown, serializedBytes } from '../../../base/wire/frame-codec.js';
 import type { WorkerInit } from '../../../base/wire/handshake.js';
-import { AnswerReader } from '../../../base/wire/outbox-reader.js';
 import {
   createLeaseBlock,
   type LeaseBlock,
@@ -19,7 +23,6 @@ import {
   runningLeases,
   tagOf,
 } from '../../../base/wire/shared-lease-state.js';
-import { createSharedBuffer, type SharedMemory, ThreadMemory } from '../../../base/wire/shared-memory.js';
 import { RevocableTasks, type Revoked } from '../../../base/wire/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
 import type {
@@ -49,16 +52,16 @@ export interface ThreadLinkConfig extends Instructions {
 /** Creates links to real threads. */
 export function threadLinks(config: ThreadLinkConfig): OpenLink {
   const packed = { ...config, setupData: pack(config.setupData) };
-  const writer = new ValueWriter(config, new Uint8Array(65_536));
-  const cache = new ReaderCache(compileRecord);
-  return (id, events) => new ThreadLink(id, events, packed, writer, cache);
+  const codec = createPoolCodec(config, compileRecord);
+  return (id, events) => new ThreadLink(id, events, packed, codec);
 }
 
 class ThreadLink implements Link {
   readonly id: number;
+  readonly collect: Link['collect'];
   private readonly handle: ThreadHandle;
-  private readonly writer: ValueWriter;
-  private readonly answers: AnswerReader;
+  private readonly codec: PoolCodec<SharedMemory>;
+  private readonly answers: OutboxReader<SharedMemory>;
   /** These three are undefined if no memory is shared. */
   private readonly shared: SharedMemory | undefined;
   private readonly revocable: RevocableTasks | undefined;
@@ -70,15 +73,16 @@ class ThreadLink implements Link {
   /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
   private lastRunning: readonly RunningLease[] | undefined;
 
-  constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, writer: ValueWriter, cache: ReaderCache) {
+  constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, codec: PoolCodec<SharedMemory>) {
     const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
     this.id = id;
     this.events = events;
     this.cloneWarning = warningOf(config.checkClones);
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
-    this.writer = writer;
-    this.answers = new AnswerReader(cache);
+    this.codec = codec;
+    this.answers = codec.createReader();
+    this.collect = this.answers.collect && (() => this.readOutbox(false));
     this.block = carrier ? undefined : createLeaseBlock(instructions.concurrency);
     const shared = carrier ? undefined : createSharedBuffer();
     this.shared = this.leaseFile ?? (shared && new ThreadMemory(shared));
@@ -104,7 +108,7 @@ class ThreadLink implements Link {
       },
       {
         frame: (message, hasMore) => this.receive(message, hasMore),
-        drained: () => this.report(this.shared && this.answers.collect(this.shared, true)),
+        drained: () => this.readOutbox(true),
         gone: (end) => this.gone(end),
       },
     );
@@ -116,7 +120,7 @@ class ThreadLink implements Link {
     else if (frame.type === 'stop' && frame.abort) this.mark(markAborted);
     else if (frame.type === 'credit') this.mark((block) => markCredit(block, frame.lease, frame.until));
     const isRevocable = frame.type === 'tasks' && !transfer;
-    const message = packDown(frame, this.writer, transfer);
+    const message = this.codec.pack(frame, transfer);
     const bytes = serializedBytes(message);
     this.handle.post(message, transfer);
     if (isRevocable) this.revocable?.add(frame.first, frame.values.length);
@@ -138,10 +142,6 @@ class ThreadLink implements Link {
     this.handle.keepProcessAlive(keepsProcessAlive);
   }
 
-  collect(): void {
-    if (this.shared && !this.handle.isGone) this.report(this.answers.collect(this.shared, false));
-  }
-
   running(): readonly RunningLease[] | undefined {
     return this.leaseFile?.running() ?? runningLeases(this.block) ?? this.lastRunning;
   }
@@ -149,6 +149,10 @@ class ThreadLink implements Link {
   private mark(write: (block: LeaseBlock | undefined) => void): void {
     if (this.leaseFile) this.leaseFile.mark(write);
     else write(this.block);
+  }
+
+  private readOutbox(hasEnded: boolean): void {
+    if (this.shared && !this.handle.isGone) this.report(this.answers.collect?.(this.shared, hasEnded));
   }
 
   private report(frames: readonly UpFrame[] = []): void {

@@ -1,10 +1,11 @@
-import type { LeaseId } from '../base/contract/task.js';
-import type { TransferList } from '../base/contract/transfer-list.js';
-import { cloneError } from '../base/serialization/clone-error.js';
-import { toMove } from '../base/serialization/pack-values.js';
-import { encodeWith, type Serializer } from '../base/serialization/serializer.js';
-import { ValueWriter } from '../base/serialization/value-writer.js';
-import type { WorkerInit } from '../base/wire/handshake.js';
+import type { LeaseId } from '../contract/task.js';
+import type { TransferList } from '../contract/transfer-list.js';
+import { toMove, unwrapTransfer, type Wrapped } from '../interop/moved-value.js';
+import { cloneError } from '../serialization/clone-error.js';
+import { encodeWith, type Serializer } from '../serialization/serializer.js';
+import { ValueWriter } from '../serialization/value-writer.js';
+import type { Attempt, Outbox, OutboxBuffer, OutboxEnv } from './codec-types.js';
+import type { WorkerInit } from './handshake.js';
 import {
   END,
   FAILURE,
@@ -16,12 +17,10 @@ import {
   RESULT,
   TIME,
   TIMED,
-} from '../base/wire/outbox-reader.js';
-import { ProgressSlotWriter } from '../base/wire/progress-slot.js';
-import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from '../base/wire/shared-memory.js';
-import type { ThreadEnv } from './thread-env.js';
-import { unwrapTransfer, type Wrapped } from './transfer.js';
-import { ErrorSnapshot } from './worker-health.js';
+} from './outbox-reader.js';
+import { ProgressSlotWriter } from './progress-slot.js';
+import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from './shared-memory.js';
+import type { EncodedError } from './worker-frames.js';
 
 /** Tasks shorter than this, in ms, are timed in groups, because a look at the clock would be much of their cost. */
 const TINY_MS = 0.01;
@@ -29,18 +28,12 @@ const MAX_GROUP = 16;
 /** The minimum time between two readings of the memory in use, each of which takes some microseconds. */
 const MEMORY_INTERVAL_MS = 100;
 
-interface Attempt {
-  readonly lease: LeaseId;
-  readonly timed: boolean;
-  readonly startedAt: number;
-  readonly children: unknown[] | undefined;
-}
-
 /**
  * Holds what tasks have handed over, to send much in one message. Each value is written down at once, so nothing that
  * happens later changes it, and in memory that the link can read, so no long task holds it up and no crash loses it.
  */
-export class Outbox {
+export class BufferedOutbox implements Outbox, OutboxBuffer {
+  readonly buffer: OutboxBuffer = this;
   private messages = 0;
   /** The lease after that of the last outcome in this message. */
   private nextLease = -1;
@@ -51,23 +44,16 @@ export class Outbox {
   /** Number of bytes that the link can see. */
   private published = 0;
   private memoryReadAt = Number.NEGATIVE_INFINITY;
-  /** A getter of the value that is being written may call back. */
   isWriting = false;
-  /** Printed output is on its way. The next entry must follow it in a message, because shared memory would be faster. */
   followsOutput = false;
   private readonly writer: ValueWriter;
   private readonly shared: SharedMemory | undefined;
   private readonly progressSlot: ProgressSlotWriter | undefined;
   private readonly init: WorkerInit;
   private readonly serializer: Serializer | undefined;
-  private readonly env: Pick<ThreadEnv, 'post' | 'now' | 'memory'>;
+  private readonly env: OutboxEnv;
 
-  constructor(
-    init: WorkerInit,
-    env: Pick<ThreadEnv, 'post' | 'now' | 'memory'>,
-    shared: SharedMemory | undefined,
-    serializer?: Serializer,
-  ) {
+  constructor(init: WorkerInit, env: OutboxEnv, shared: SharedMemory | undefined, serializer?: Serializer) {
     this.serializer = serializer;
     this.init = init;
     this.env = env;
@@ -76,11 +62,6 @@ export class Outbox {
     this.progressSlot = shared && new ProgressSlotWriter(shared);
   }
 
-  /**
-   * Adds the result of a task, or its failure if that cannot be cloned. Like the next two, it returns the time.
-   *
-   * @param isInRow - it did not wait. If it is tiny, time may stand still, so that a later task seems to run for both.
-   */
   result(task: Attempt, result: unknown, isInRow: boolean): number {
     const wrapped = typeof result === 'object' ? unwrapTransfer(result) : undefined;
     const value = wrapped ? wrapped.value : result;
@@ -93,27 +74,20 @@ export class Outbox {
       if (this.untimed++ === 0) this.untimedSince = task.startedAt;
       return this.flushIfDue(moved) ?? task.startedAt;
     } catch (thrown) {
-      return this.failure(task, cloneError('result', value, thrown));
+      throw cloneError('result', value, thrown);
     }
   }
 
-  /** Adds the successful end of a task that has already given all its results. */
   end(task: Attempt): number {
     this.writer.write(undefined);
     return this.outcome(END, task);
   }
 
-  failure(task: Attempt, error: unknown): number {
-    const { encoded } = ErrorSnapshot.is(error) ? error : new ErrorSnapshot(error, this.init);
-    this.writer.write(encoded, undefined, false);
+  failure(task: Attempt, error: EncodedError): number {
+    this.writer.write(error, undefined, false);
     return this.outcome(FAILURE, task);
   }
 
-  /**
-   * Adds one of several results.
-   *
-   * @throws DOMException: `DataCloneError`, if it cannot be cloned.
-   */
   part(lease: LeaseId, index: number, result: unknown): void {
     const { writer } = this;
     const wrapped = unwrapTransfer(result);
@@ -131,7 +105,6 @@ export class Outbox {
     }
   }
 
-  /** Sends a snapshot of what a task has reported, after all that waits. `version` is from `deferProgress`. */
   progress(lease: LeaseId, value: unknown, version = 0): void {
     if (this.isWriting) return;
     this.writer.write(value);
@@ -142,12 +115,10 @@ export class Outbox {
     this.send();
   }
 
-  /** Leaves a throttled report where the link finds it if the task blocks this thread. Returns its version, or 0. */
   deferProgress(lease: LeaseId, value: unknown): number {
     return this.progressSlot?.write(lease, value, this.messages) ?? 0;
   }
 
-  /** Lets the link see what waits. Call this before code of the user runs. A lease file must be saved afterwards. */
   publish(): void {
     const { shared, published } = this;
     const { length } = this.writer;
@@ -156,13 +127,11 @@ export class Outbox {
     this.published = length;
   }
 
-  /** Sends what waits. Returns the time. */
   flush(moved?: TransferList): number {
     this.send(moved);
     return this.env.now();
   }
 
-  /** Like `flush`, without the cost of reading the clock. */
   send(moved?: TransferList): void {
     const { writer, env } = this;
     if (writer.length > 0 && !this.isWriting) {

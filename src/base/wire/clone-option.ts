@@ -1,7 +1,7 @@
+import { snapshot } from '#codec';
 import { OptionError } from '../errors/error-classes.js';
-import { snapshot } from './pack-values.js';
-import type { Serializer } from './serializer.js';
-import type { CloneRules } from './value-format.js';
+import type { Serializer } from '../serialization/serializer.js';
+import type { CloneRules } from '../serialization/value-format.js';
 
 /**
  * Clones the value of an option, so that it is what the workers will receive.

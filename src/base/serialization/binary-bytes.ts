@@ -1,0 +1,47 @@
+/** What a number, or the reference to a value, takes. */
+export const WORD = 8;
+
+export const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+
+export const primitiveBytes = (value: unknown): number => (typeof value === 'string' ? WORD + value.length : WORD);
+
+/** The class of a platform object, in any realm. */
+export const platformClassOf = (value: object): string | undefined =>
+  (value as { [Symbol.toStringTag]?: string })[Symbol.toStringTag];
+
+type Dimension = 'width' | 'height' | 'codedWidth' | 'codedHeight' | 'numberOfFrames' | 'numberOfChannels';
+type Binary = Record<'byteLength' | 'size' | Dimension, number> & { readonly data: { readonly byteLength: number } };
+
+/**
+ * Returns the size of binary data or media, or undefined for any other object. Where the browser chooses the format, a
+ * pixel or an audio sample counts as four bytes.
+ */
+export function binaryBytes(value: object): number | undefined {
+  // Views of one buffer usually follow each other, so each counts with its part.
+  if (ArrayBuffer.isView(value)) return binaryBytes(value.buffer) && value.byteLength;
+  const binary = value as Binary;
+  switch (platformClassOf(value)) {
+    case 'ArrayBuffer':
+    case 'EncodedAudioChunk':
+    case 'EncodedVideoChunk':
+      return binary.byteLength;
+    case 'SharedArrayBuffer':
+      return 0;
+    case 'Blob':
+    case 'File':
+      return binary.size;
+    case 'ImageData':
+    case 'RTCEncodedAudioFrame':
+    case 'RTCEncodedVideoFrame':
+      return binary.data.byteLength;
+    case 'ImageBitmap':
+    case 'OffscreenCanvas':
+      return 4 * binary.width * binary.height;
+    case 'VideoFrame':
+      return 4 * binary.codedWidth * binary.codedHeight;
+    case 'AudioData':
+      return 4 * binary.numberOfFrames * binary.numberOfChannels;
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,16 @@
+import type { TransferList } from '../contract/transfer-list.js';
+
+/** Does to a message what a port would do, without one. */
+export function detach<M>(message: M, moved: TransferList = []): M {
+  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && moved.length === 0) return message;
+  return structuredClone(message, { transfer: [...moved] as never });
+}
+
+/** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
+export function isDetached(buffer: ArrayBuffer): boolean {
+  try {
+    return buffer.byteLength === 0 && !new Uint8Array(buffer);
+  } catch {
+    return true;
+  }
+}
