@@ -1,5 +1,6 @@
 // What happens to tasks when their worker answers or is lost.
 
+import { discard } from '#codec';
 import type { LeaseId, Task } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { decodeWith } from '../base/serialization/serializer.js';
@@ -56,7 +57,10 @@ export function onOutcomes(state: DispatchState, worker: WorkerLeases, frame: Ou
       stream = task && state.streamOf(task);
       from = at;
     }
-    if (!task || !stream) continue;
+    if (!task || !stream) {
+      discard([values[at], children?.get(at)]);
+      continue;
+    }
     let settle: Settle | undefined;
     if (failed?.has(at)) settle = thrownBySolver(state, task, values[at] as EncodedError);
     else if (state.serializer || children || stream.handlers.check)
@@ -214,7 +218,10 @@ export function onParts(state: DispatchState, worker: WorkerLeases, { runs, byte
   const bytesEach = bytes / runs.reduce((count, [, , values]) => count + values.length, 0);
   for (const [lease, from, values] of runs) {
     const task = worker.find(lease);
-    if (!task) continue;
+    if (!task) {
+      discard(values);
+      continue;
+    }
     const { handlers } = state.streamOf(task);
     const results: unknown[] = [];
     let failure: { readonly cause: unknown } | undefined;
@@ -236,7 +243,7 @@ export function onParts(state: DispatchState, worker: WorkerLeases, { runs, byte
 
 export function onProgress(state: DispatchState, worker: WorkerLeases, { lease, value }: ProgressFrame): void {
   const task = worker.find(lease);
-  if (!task) return;
+  if (!task) return discard(value);
   const { handlers } = state.streamOf(task);
   let report: unknown;
   try {
@@ -246,7 +253,8 @@ export function onProgress(state: DispatchState, worker: WorkerLeases, { lease, 
   }
   state.effects.push(() => {
     try {
-      handlers.progress?.(task, report);
+      if (handlers.progress) handlers.progress(task, report);
+      else discard(value);
     } catch (error) {
       handlers.fatal(error);
     }

@@ -10,6 +10,7 @@ import { encodeError } from '../base/wire/encode-error.js';
 import type { DispatchState } from './dispatch-state.js';
 import { taskError } from './task-errors.js';
 import type { ParkReason, TaskStream } from './task-stream.js';
+import { releasePayload } from './task-stream.js';
 import type { CallSettings } from './types.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 
@@ -266,7 +267,7 @@ export function recordFailure(
     if (worker.isHealthy || failuresOn(worker, task) === 0) worker.failedTasks++;
     worker.isHealthy = false;
   }
-  task.payload = undefined;
+  releasePayload(task);
   task.history = [...(task.history ?? []), { attempt: ++task.attempts, error, workerId, ranMs }];
 }
 

@@ -1,3 +1,4 @@
+import { discard } from '#codec';
 import { Heap } from '../base/collections/heap.js';
 import type { StreamId, Task } from '../base/contract/task.js';
 import type { QueueContext, TaskQueue } from '../base/contract/task-queue.js';
@@ -162,8 +163,14 @@ export class TaskStream {
     if (outcome === 'done') this.unreleased += tasks.length;
     this.queue.settled?.(lockedKeys?.size ? tasks.filter((task) => !lockedKeys.has(task)) : tasks);
     if (order) for (const task of tasks) order.settle(task);
-    if (this.handlers.payload) for (const task of tasks) task.payload = undefined;
-    if (this.transferring > 0) for (const task of tasks) if (task.transferList) this.transferring--;
+    if (this.handlers.payload) for (const task of tasks) releasePayload(task);
+    if (this.transferring > 0) {
+      for (const { transferList } of tasks) {
+        if (transferList) this.transferring--;
+        // The caller has given these objects away, so nobody else closes them if the task was never sent.
+        discard(transferList);
+      }
+    }
     if (!cancellable?.size) return;
     for (const task of tasks) {
       const family = cancellable.get(task.index);
@@ -254,3 +261,9 @@ export class ResultOrder {
 /** Updates a size estimate with `added` new values. It grows at once, and shrinks as they replace the `held` ones. */
 export const movingSize = (estimate: number, held: number, bytes: number, added: number): number =>
   bytes >= estimate || held <= 0 ? bytes : (estimate * held + bytes * added) / (held + added);
+
+/** Forgets what `payload` has returned for a task, and discards it if it is the pool's own copy. */
+export function releasePayload(task: Task): void {
+  if (!task.transferList && task.payload?.value !== task.value) discard(task.payload?.value);
+  task.payload = undefined;
+}

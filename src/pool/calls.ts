@@ -1,6 +1,7 @@
 // `pool.run()`: single tasks with a promise each. This is a hot path, so a call involves no Observable.
 
 import { type Observable, type SchedulerLike, startWith, takeWhile, tap } from 'rxjs';
+import { discard } from '#codec';
 import { DEVELOPMENT } from '#development';
 import { captureContext } from '#platform';
 import type { FailedAttempt } from '../base/contract/outcome.js';
@@ -246,7 +247,8 @@ class CallStream implements StreamHandlers {
   progress({ index }: Task, value: unknown): void {
     const call = this.calls.get(index);
     try {
-      call?.inContext?.(() => call.options.onProgress?.(value));
+      if (call?.options.onProgress) call.inContext?.(() => call.options.onProgress?.(value));
+      else discard(value);
     } catch (error) {
       this.abort([index], error);
     }

@@ -1,3 +1,4 @@
+import { discard } from '#codec';
 import { RangeSet } from '../base/collections/range-set.js';
 import type { FailedAttempt } from '../base/contract/outcome.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
@@ -54,7 +55,10 @@ export class OrderedSink implements ResultSink {
   }
 
   parts(worker: WorkerId, task: Task, values: readonly unknown[]): number {
-    if (this.isMuted) return values.length;
+    if (this.isMuted) {
+      discard(values);
+      return values.length;
+    }
     const earlier = this.earlyParts.get(task.seq);
     if (earlier) for (const value of values) earlier.values.push(value);
     else if (task.seq === this.nextSeq) return this.inner.parts(worker, task, values);
@@ -81,6 +85,8 @@ export class OrderedSink implements ResultSink {
   mute(reason: unknown, keepsEarlier?: boolean): void {
     this.isMuted = true;
     const settled = [...this.earlyResults.values(), ...this.earlyEnds.values()].map(({ task }) => task);
+    for (const { value } of this.earlyResults.values()) discard(value);
+    for (const { values } of this.earlyParts.values()) discard(values);
     for (const early of [this.earlyResults, this.earlyParts, this.earlyEnds]) early.clear();
     this.inner.mute(reason, keepsEarlier);
     if (this.ordersFailures) this.inner.cancel(settled, reason);

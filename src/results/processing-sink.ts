@@ -1,4 +1,5 @@
 import type { NextObserver } from 'rxjs';
+import { discard } from '#codec';
 import { warn } from '#platform';
 import type { DeadLetter, FailedAttempt } from '../base/contract/outcome.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
@@ -77,6 +78,7 @@ export class ProcessingSink implements ResultSink, Calls<Item> {
     this.timed = onOutcome !== undefined;
     this.options = options;
     this.buffer = buffer;
+    buffer.ownsValues = !onOutcome && !options.processResult;
     this.events = events;
     this.results = new CallQueue<Item>(this, processConcurrency, ordered);
     // In an unordered stream, failed tasks do not wait for `processResult`.
@@ -168,6 +170,7 @@ export class ProcessingSink implements ResultSink, Calls<Item> {
   release(item: Item): void {
     const isWanted = !item.cancelled && !this.muted;
     if (item.kind === 'result' || item.kind === 'part') {
+      if (item.cancelled && !item.isProcessed) discard(item.value);
       const consumed = isWanted ? this.buffer.add(item.output) : 1;
       this.releasedResults += consumed;
     } else {

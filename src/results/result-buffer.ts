@@ -1,3 +1,4 @@
+import { discard } from '#codec';
 import { ArrayQueue } from '../base/collections/array-queue.js';
 import type { FailedAttempt } from '../base/contract/outcome.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
@@ -20,6 +21,8 @@ import type {
  */
 export abstract class ResultBuffer implements ResultSink {
   readonly timed: boolean = false;
+  /** False if a callback of the user sees the results first, and may have kept them. */
+  ownsValues = true;
   protected readonly values: ArrayQueue<unknown> = new ArrayQueue();
   protected readonly events: SinkEvents;
   protected isMuted = false;
@@ -56,11 +59,18 @@ export abstract class ResultBuffer implements ResultSink {
     this.isMuted = true;
   }
 
+  /** Discards a value that the consumer will never get. Returns 1, because it counts as consumed. */
+  protected skip(value: unknown): number {
+    if (this.ownsValues) discard(value);
+    return 1;
+  }
+
   protected addAll(values: readonly unknown[]): number {
     let consumed = 0;
     this.batch(() => {
       // The consumer may end the stream between two values of a batch.
-      for (let at = 0; at < values.length; at++) consumed += this.isMuted ? 1 : this.add(values[at]);
+      for (let at = 0; at < values.length; at++)
+        consumed += this.isMuted ? this.skip(values[at]) : this.add(values[at]);
     });
     return consumed;
   }
@@ -104,7 +114,7 @@ export class PushBuffer extends ResultBuffer {
 
   private emit(value: unknown): void {
     const { consumer } = this;
-    if (this.isDiscarding || consumer.closed) return;
+    if (this.isDiscarding || consumer.closed) return void this.skip(value);
     consumer.next(value);
     consumer.outlet.emitted();
   }
@@ -139,6 +149,11 @@ export class OutcomeBuffer extends PushBuffer {
 
   override cancel(tasks: readonly Task[], reason: unknown): void {
     this.addUnreserved(tasks.map((task) => cancelledOutcome(task, reason)));
+  }
+
+  /** The task of an outcome belongs to the user. */
+  protected override skip(outcome: unknown): number {
+    return super.skip((outcome as { value?: unknown }).value);
   }
 
   /** The dispatcher counts only results. Other outcomes must occupy capacity too, or they could pile up without limit. */
@@ -198,7 +213,7 @@ export class PullBuffer extends ResultBuffer implements ReadableBuffer {
   }
 
   clear(): void {
-    this.values.takeUpTo(Infinity).forEach(dropHeld);
+    for (const value of this.values.takeUpTo(Infinity)) this.skip(dropHeld(value));
   }
 
   /** The buffer stays readable after the stream has ended, so a loop can await `close()` without a deadlock. */

@@ -59,6 +59,9 @@ const TRAVELLERS: Record<string, Traveller> = {
   'functions, symbols, promises, `WeakMap`': () => keepsClass(() => 1),
 };
 
+/** In a page, the error is the browser's own, and has no path. */
+const REFUSAL = 'document' in globalThis ? /DataCloneError/ : /DataCloneError: task\.value is /;
+
 /** Returns the cell of each row whose value this platform has. */
 export async function whatTravels(echo: Echo): Promise<Record<string, string>> {
   const cells: Record<string, string> = {};
@@ -67,7 +70,7 @@ export async function whatTravels(echo: Echo): Promise<Record<string, string>> {
     if (!describe) continue;
     cells[row] = await echo(sent).then(
       (arrived) => describe(arrived as never) || 'changed',
-      ({ message }: Error) => (message.includes('DataCloneError: task.value is ') ? 'refused' : message),
+      ({ message }: Error) => (REFUSAL.test(message) ? 'refused' : message),
     );
   }
   return cells;

@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { usePage } from '../support/page.js';
+
+const openPage = usePage<typeof import('./cloning/page.js')>('cloning');
+
+const DEVELOPMENT = { esbuild: { conditions: ['development'] } };
+const MEDIA = ['ImageBitmap', 'OffscreenCanvas', 'VideoFrame', 'AudioData'];
+
+test('a transferred object is never cloned, not even by the checks in development', async () => {
+  const page = await openPage(DEVELOPMENT);
+  for (const kind of ['ArrayBuffer', 'ImageData', ...MEDIA]) {
+    // Each side receives one. An ImageData must not be in a message at all, because its pixels would be copied.
+    const copies = kind === 'ImageData' ? [0, 0] : [1, 1];
+    expect(await page.call('roundTrip', kind)).toEqual({ kind, isOpen: [false, true], copies });
+  }
+  expect(await page.call('portRoundTrip')).toBe('hello');
+});
+
+test('media count against resultBytes and overflow.bytes', async () => {
+  const page = await openPage();
+  for (const kind of MEDIA) {
+    expect(await page.call('waitingResults', kind), kind).toBeLessThan(30);
+    expect(await page.call('overflow', kind), kind).toBe('OverflowError');
+  }
+});
+
+test('media that never reach the application are closed', async () => {
+  const page = await openPage(DEVELOPMENT);
+  expect(await page.call('retryWithPayload')).toEqual([512, 512, 512, 512]);
+  expect(await page.call('cancel')).toBe(false);
+  expect(await page.call('leaks')).toEqual({ page: 0, worker: 0 });
+  await page.call('waitingResults', 'ImageBitmap');
+  // The consumer has taken the first.
+  expect(await page.call('leaks')).toEqual({ page: 1, worker: 0 });
+});
+
+test.each([false, true])('batching is transparent (isolated: %s)', async (isolated) => {
+  const page = await openPage({ isolated });
+  expect(await page.call('incrementShared')).toEqual(Array(8).fill(1));
+  expect(await page.call('reusedHeap')).toEqual([[1, 1], 'DataCloneError', 'DataCloneError', [4, 4]]);
+  expect(await page.call('reusedPayload')).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }, { n: 4 }]);
+  expect(await page.call('resultBeforeEndlessTask')).toBe('finished');
+});
+
+test('in development, a clone error has the path', async () => {
+  const page = await openPage(DEVELOPMENT);
+  expect(await page.call('cloneErrorMessage')).toBe('task.list[0] is a function, which cannot be cloned');
+});
+
+test('a task settles even if its value is too deep for the browser', { timeout: 90_000 }, async () => {
+  const page = await openPage();
+  for (const depth of [1_000, 2_000, 3_000, 20_000]) expect(await page.call('afterDeepValues', depth)).toBe('next');
+});
+
+test('a ReadableStream can be a result or a scheduler', async () => {
+  const page = await openPage();
+  expect(await page.call('streams')).toEqual({
+    returned: [0, 1, 2],
+    cancelled: 1,
+    inThread: [0, 1, 2],
+    inPage: ['text'],
+  });
+});

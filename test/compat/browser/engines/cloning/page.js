@@ -1,0 +1,101 @@
+import { fromThread, mapAsync, openPool } from 'rearguard';
+import { firstValueFrom, lastValueFrom, map, range, take, toArray } from 'rxjs';
+import { copies, create, instancesIn, isOpen, MIB, openBitmaps, transferListOf } from './media.js';
+
+function startWorker() {
+  const worker = new Worker('/solvers.worker.js', { type: 'module' });
+  worker.addEventListener('message', ({ data }) => copies.push(data));
+  return worker;
+}
+
+const pool = openPool(startWorker, { size: 1, batch: 8 });
+const run = (solver, task, options) => pool.run(task, { solver, ...options });
+const firstThree = (results$) => lastValueFrom(results$.pipe(take(3), toArray()));
+const never = () => new Promise(() => undefined);
+
+export async function roundTrip(kind) {
+  const sent = create[kind]();
+  const { media } = await run('sendBack', { media: sent }, { transfer: transferListOf(sent) });
+  return {
+    kind: media.constructor.name,
+    isOpen: [isOpen(sent), isOpen(media)],
+    copies: [instancesIn(copies, kind).length, await run('copiesOf', kind)],
+  };
+}
+
+export async function portRoundTrip() {
+  const { port1, port2 } = new MessageChannel();
+  const { media } = await run('sendBack', { media: port2 }, { transfer: [port2] });
+  port1.postMessage('hello');
+  return new Promise((resolve) => {
+    media.onmessage = ({ data }) => resolve(data);
+  });
+}
+
+/** Returns how many results arrive for a consumer that takes only the first. */
+export async function waitingResults(kind) {
+  const count = () => instancesIn(copies, kind).length;
+  const results$ = pool.solve(Array(60).fill(kind), { solver: 'make', resultBytes: 4 * MIB });
+  const subscription = results$.pipe(mapAsync(never)).subscribe();
+  for (let before; !before || before !== count(); await run('echo').then(() => run('echo'))) before = count();
+  subscription.unsubscribe();
+  await run('echo');
+  return count();
+}
+
+export const overflow = (kind) =>
+  pool
+    .map(range(12).pipe(map(create[kind])), { solver: 'openBitmaps', queueCapacity: 1, overflow: { bytes: 4 * MIB } })
+    .catch((error) => error.name);
+
+export const leaks = async () => ({ worker: await run('openBitmaps'), page: openBitmaps() });
+
+export function retryWithPayload() {
+  const bitmap = create.ImageBitmap();
+  return pool.map([1, 2, 3, 4], { solver: 'failOnce', payload: () => ({ bitmap }), retry: 2 });
+}
+
+/** Cancels a running task and a queued one. Returns whether the bitmap of the queued one is still open. */
+export async function cancel() {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const bitmap = create.ImageBitmap();
+  await Promise.allSettled([
+    run('makeWhenAborted', 0, { signal, onProgress: () => controller.abort() }),
+    run('makeWhenAborted', bitmap, { signal, transfer: [bitmap] }),
+  ]);
+  return isOpen(bitmap);
+}
+
+export function incrementShared() {
+  const shared = { count: 0 };
+  return pool.map(Array(8).fill({ shared }), { solver: 'increment' });
+}
+
+export async function reusedHeap() {
+  const calls = [1, 2, () => 3, 4].map((task) => run('fromHeap', task));
+  const outcomes = await Promise.allSettled(calls);
+  return outcomes.map(({ value, reason }) => reason?.cause.name ?? [...new Uint8Array(value.buffer)]);
+}
+
+export const reusedPayload = (reused = {}) =>
+  pool.map([1, 2, 3, 4], { solver: 'echo', payload: (n) => Object.assign(reused, { n }) });
+
+export const resultBeforeEndlessTask = () => firstValueFrom(pool.solve([false, true, true, true], { solver: 'block' }));
+
+export const cloneErrorMessage = () => run('echo', { list: [() => 1] }).catch(({ cause }) => cause.message);
+
+/** Sends and receives a deeply nested value. Returns the result of a later task. */
+export async function afterDeepValues(depth) {
+  const chain = Array.from({ length: depth }).reduce((next) => ({ next }), null);
+  const options = { maxAttempts: 1 };
+  await Promise.allSettled([run('cancelledStreams', chain, options), run('nest', depth, options)]);
+  return run('echo', 'next');
+}
+
+export const streams = async () => ({
+  returned: await firstThree(pool.solve([0], { solver: 'counter' })),
+  cancelled: await run('cancelledStreams'),
+  inThread: await firstThree(pool.solve(fromThread(startWorker), { solver: 'echo' })),
+  inPage: await pool.map(new Blob(['text']).stream().pipeThrough(new TextDecoderStream()), { solver: 'echo' }),
+});

@@ -1,0 +1,51 @@
+import { exposeScheduler, exposeSolvers, type TaskContext, transfer } from 'rearguard/worker';
+import { copies, create, instancesIn, type Kind, openBitmaps, transferListOf } from './media.js';
+
+self.addEventListener('message', ({ data }) => copies.push(data));
+
+const heap = new Uint8Array(new WebAssembly.Memory({ initial: 16 }).buffer);
+let cancelledStreams = 0;
+
+function counter(): ReadableStream<number> {
+  let next = 0;
+  return new ReadableStream({
+    pull: (controller) => controller.enqueue(next++),
+    cancel: () => void cancelledStreams++,
+  });
+}
+
+function make(kind: Kind): object {
+  const media = create[kind]();
+  return transfer(media, transferListOf(media));
+}
+
+exposeScheduler(counter);
+
+exposeSolvers({
+  make,
+  counter,
+  openBitmaps,
+  cancelledStreams: () => cancelledStreams,
+  copiesOf: (kind: Kind) => instancesIn(copies, kind).length,
+  echo: (value: unknown) => value,
+  sendBack: ({ media }: { media: object }) => transfer({ media }, transferListOf(media)),
+  increment: ({ shared }: { shared: { count: number } }) => ++shared.count,
+  fromHeap: (n: number) => (n === 2 ? () => n : transfer(heap.fill(n).subarray(8, 10), [heap.buffer])),
+  nest: (depth: number) => Array.from({ length: depth }).reduce((next) => ({ next }), null),
+  block(isEndless: boolean) {
+    while (isEndless);
+    return 'finished';
+  },
+  failOnce({ bitmap }: { bitmap: ImageBitmap }, { attempt, report }: TaskContext) {
+    const { width } = bitmap;
+    report(bitmap);
+    bitmap.close();
+    if (attempt === 1) throw new Error('first attempt');
+    return width;
+  },
+  async makeWhenAborted(_: unknown, { signal, report }: TaskContext) {
+    report('started');
+    await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    return make('ImageBitmap');
+  },
+});
