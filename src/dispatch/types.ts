@@ -90,7 +90,7 @@ export interface StreamHandlers extends TaskSink {
   /** Returns the delay in ms before the next attempt, or undefined for none. If it throws, the stream fails. */
   retryAfter(task: Task, thrown: unknown): number | undefined;
   /** If it throws, the stream fails. */
-  progress?(task: Task, value: unknown): void;
+  readonly progress?: ((task: Task, value: unknown) => void) | undefined;
   /** The input has ended, and every task is settled. */
   over(counts: Readonly<TaskCounters>): void;
   /** The stream cannot continue. `unqueued` holds the values that did not become tasks for that reason. */

@@ -5,6 +5,7 @@ import type { TransferList } from '../contract/transfer-list.js';
 import { checkClone, discard, type Prepared, pack, unpack } from '../serialization/structured-clone.js';
 import type { CloneRules } from '../serialization/value-format.js';
 import type { OutboxEnv, PoolCodec, TaskWriter } from './codec-types.js';
+import { unreadableFrame } from './handshake.js';
 import type { DownFrame, TasksFrame, UpFrame } from './worker-frames.js';
 
 export {
@@ -61,11 +62,19 @@ function readFrame(message: unknown): DownFrame {
   if (frame.type !== 'tasks') return frame;
   const tasks = frame.values.map(unpack);
   // A task that transfers something is always alone.
-  if (tasks.length === 1) return { ...frame, values: tasks };
-  // An object that several tasks refer to arrives only once, but each solver may change or close its own.
-  const values = tasks.map((task) => structuredClone(task));
-  discard(tasks);
-  return { ...frame, values };
+  return { ...frame, values: tasks.length === 1 ? tasks : unshare(tasks) };
+}
+
+/** An object that several tasks refer to arrives only once, but each solver may change or close its own. */
+function unshare(tasks: unknown[]): unknown[] {
+  try {
+    return tasks.map((task) => structuredClone(task));
+  } catch {
+    // One is nested too deeply for this thread. After this error, the pool sends each task alone.
+    throw unreadableFrame();
+  } finally {
+    discard(tasks);
+  }
 }
 
 export function createTaskWriter(rules: CloneRules, post: OutboxEnv['post']): TaskWriter {

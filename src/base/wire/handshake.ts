@@ -39,6 +39,9 @@ export interface WorkerInit extends CloneRules {
 /** Code of the error that a worker dies of if it gets a message that it cannot read. */
 export const UNREADABLE_FRAME = 'ERR_UNREADABLE_FRAME';
 
+export const unreadableFrame = (): Error =>
+  Object.assign(new Error('a message cannot be read'), { code: UNREADABLE_FRAME });
+
 /** The first frame to a thread or process. It starts it as a worker or as a scheduler. */
 export type StartFrame =
   | { readonly type: 'connect'; readonly welcome: WorkerInit }

@@ -1,4 +1,5 @@
 import { pack, unpack } from '#codec';
+import { DEVELOPMENT } from '#development';
 import { describeThrown } from '../errors/describe-thrown.js';
 import { OptionError } from '../errors/error-classes.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
@@ -27,6 +28,7 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Sample
     encodeWith(serializer, known(side));
     return serializer && pack(encodeWith(serializer, known(side)));
   } catch (thrown) {
+    if (!DEVELOPMENT) throw thrown;
     const wanted = 'serializer must encode any plain data, at once, to something that can be cloned';
     throw new OptionError('serializer', serializer, `${wanted}: ${describeThrown(thrown)}`);
   }

@@ -1,7 +1,7 @@
 // @ts-expect-error: threads.js has types only for `require`.
 import { expose as exposeModule, registerSerializer, Transfer } from 'threads/worker';
 import { encodeError } from '../../base/wire/encode-error.js';
-import { UNREADABLE_FRAME } from '../../base/wire/handshake.js';
+import { unreadableFrame } from '../../base/wire/handshake.js';
 import type { MemoryUse } from '../../base/wire/worker-frames.js';
 import { acceptStart } from '../accept-start.js';
 import type { captureOutput as captureOutputInNode } from '../node/logs/capture-output.js';
@@ -105,9 +105,9 @@ export function expose(control: Control): void {
     die(event.reason);
   });
   // An unreadable frame can never be answered, so the worker fails instead of leaving its task waiting.
-  self.addEventListener('messageerror', () =>
-    die(Object.assign(new Error('a message cannot be read'), { code: UNREADABLE_FRAME })),
-  );
+  self.addEventListener('messageerror', () => die(unreadableFrame()));
+  // Chromium delivers null in place of a message that is nested too deeply for the smaller stack of a worker.
+  self.addEventListener('message', ({ data }) => data === null && die(unreadableFrame()));
   notify({ type: 'exposed' });
   connect(control);
 }

@@ -132,7 +132,7 @@ export function taskCallbacks(
     marks: marks && ((values) => inContext(() => marks(values))),
     payload: payload && ((value) => inContext(() => readPayload(payload, value))),
     retryAfter: (task, thrown) => inContext(() => retryAfter(retry, task, thrown)),
-    progress: (task, value) => inContext(() => onProgress?.(value, task.value)),
+    progress: onProgress && ((task, value) => inContext(() => onProgress(value, task.value))),
   };
 }
 

@@ -1,3 +1,4 @@
+import { DEVELOPMENT } from '#development';
 import { expose, mayBePoolThread, whenStartedByPool } from '#worker-platform';
 import type { Control } from '../../platform/platform-types.js';
 import { isCalledByEntry } from './called-by-entry-file.js';
@@ -67,5 +68,5 @@ function requireRole<K extends keyof Control>(role: K): Control[K] {
     return found.begin;
   }
   const other = role === 'connect' ? 'schedule' : 'connect';
-  throw new Error(`its file calls ${CALLS[other]}, not ${CALLS[role]}: ${ADVICE[role]}`);
+  throw new Error(`its file calls ${CALLS[other]}, not ${CALLS[role]}${DEVELOPMENT ? `: ${ADVICE[role]}` : ''}`);
 }

@@ -1,4 +1,5 @@
 import { unpack } from '#codec';
+import { DEVELOPMENT } from '#development';
 import { later, now } from '#worker-platform';
 import type { MakeTasks, SchedulerModule } from '../../base/contract/thread-scheduler.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
@@ -63,7 +64,7 @@ function begin(
   wire.listen((frame) => runtime.receive(frame as SchedulerDownFrame));
   const runtime = new SchedulerRuntime(tasks, data, {
     post: wire.post,
-    checkClones: checkClones === 'warn' ? forwardedWarning(wire.post) : checkClones,
+    checkClones: checkClones === 'warn' ? DEVELOPMENT && forwardedWarning(wire.post) : checkClones,
     serializer,
     now,
     later,

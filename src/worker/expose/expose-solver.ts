@@ -52,8 +52,10 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  */
 export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}): SolverModule<T, R> {
-  requireFunction('exposeSolver', solve);
-  checkHooks(hooks);
+  if (DEVELOPMENT) {
+    requireFunction('exposeSolver', solve);
+    checkHooks(hooks);
+  }
   const module: SolverModule<T, R> = { solve, hooks };
   exposeModule(module as SolverModule<unknown, unknown>, exposeSolver);
   return module;

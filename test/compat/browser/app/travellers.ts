@@ -4,6 +4,8 @@ export type Echo = (value: unknown) => Promise<unknown>;
 /** Makes a value, and says what has arrived in its place. Throws if this platform has no such value. */
 type Traveller = () => Promise<[sent: unknown, describe: (arrived: never) => string | false]>;
 
+const IS_PAGE = 'document' in globalThis;
+
 const classOf = (value: unknown): string => Object.getPrototypeOf(value).constructor.name;
 const keepsClass = async (sent: unknown): ReturnType<Traveller> => [
   sent,
@@ -21,13 +23,14 @@ const TRAVELLERS: Record<string, Traveller> = {
     return [list, (arrived: unknown[]) => arrived[4] === arrived && show(arrived) === show(list) && 'yes'];
   },
   async 'nesting of any depth'() {
-    const chain = Array.from({ length: 20_000 }).reduce((next) => ({ next }), null);
+    const length = IS_PAGE ? 500 : 20_000;
+    const chain = Array.from({ length }).reduce((next) => ({ next }), null);
     const depthOf = (first: { next: never } | null) => {
       let depth = 0;
       for (let link = first; link; link = link.next) depth++;
       return depth;
     };
-    return [chain, (arrived) => depthOf(arrived) === 20_000 && 'yes'];
+    return [chain, (arrived) => depthOf(arrived) === length && (IS_PAGE ? 'at least 500 levels' : 'yes')];
   },
   '`ArrayBuffer`, typed arrays, `DataView`': () => keepsClass(new Float32Array(9_000)),
   '`Buffer`': () => keepsClass(globalOf('Buffer').from([1])),
@@ -60,7 +63,7 @@ const TRAVELLERS: Record<string, Traveller> = {
 };
 
 /** In a page, the error is the browser's own, and has no path. */
-const REFUSAL = 'document' in globalThis ? /DataCloneError/ : /DataCloneError: task\.value is /;
+const REFUSAL = IS_PAGE ? /DataCloneError/ : /DataCloneError: task\.value is /;
 
 /** Returns the cell of each row whose value this platform has. */
 export async function whatTravels(echo: Echo): Promise<Record<string, string>> {

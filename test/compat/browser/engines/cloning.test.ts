@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { BROWSER } from '../support/browsers.js';
 import { usePage } from '../support/page.js';
 
 const openPage = usePage<typeof import('./cloning/page.js')>('cloning');
@@ -14,13 +15,14 @@ test('a transferred object is never cloned, not even by the checks in developmen
     expect(await page.call('roundTrip', kind)).toEqual({ kind, isOpen: [false, true], copies });
   }
   expect(await page.call('portRoundTrip')).toBe('hello');
+  expect(await page.call('streamRoundTrip')).toBe(BROWSER === 'webkit' ? 'DataCloneError' : 'text');
 });
 
 test('media count against resultBytes and overflow.bytes', async () => {
   const page = await openPage();
   for (const kind of MEDIA) {
     expect(await page.call('waitingResults', kind), kind).toBeLessThan(30);
-    expect(await page.call('overflow', kind), kind).toBe('OverflowError');
+    expect(await page.call('overflow', kind), kind).toMatch(/^OverflowError/);
   }
 });
 
@@ -47,7 +49,7 @@ test('in development, a clone error has the path', async () => {
   expect(await page.call('cloneErrorMessage')).toBe('task.list[0] is a function, which cannot be cloned');
 });
 
-test('a task settles even if its value is too deep for the browser', { timeout: 90_000 }, async () => {
+test('a task settles even if its value is too deep for the browser', async () => {
   const page = await openPage();
   for (const depth of [1_000, 2_000, 3_000, 20_000]) expect(await page.call('afterDeepValues', depth)).toBe('next');
 });

@@ -32,21 +32,35 @@ export async function portRoundTrip() {
   });
 }
 
+export function streamRoundTrip() {
+  const stream = new Blob(['text']).stream();
+  return run('sendBack', { media: stream }, { transfer: [stream] }).then(
+    ({ media }) => new Response(media).text(),
+    ({ cause }) => cause.name,
+  );
+}
+
 /** Returns how many results arrive for a consumer that takes only the first. */
 export async function waitingResults(kind) {
   const count = () => instancesIn(copies, kind).length;
   const results$ = pool.solve(Array(60).fill(kind), { solver: 'make', resultBytes: 4 * MIB });
   const subscription = results$.pipe(mapAsync(never)).subscribe();
-  for (let before; !before || before !== count(); await run('echo').then(() => run('echo'))) before = count();
+  let arrived;
+  while (!arrived || arrived !== count()) {
+    arrived = count();
+    // The worker answers these calls after the tasks that it was given before.
+    await run('echo');
+    await run('echo');
+  }
   subscription.unsubscribe();
   await run('echo');
-  return count();
+  return arrived;
 }
 
 export const overflow = (kind) =>
   pool
-    .map(range(12).pipe(map(create[kind])), { solver: 'openBitmaps', queueCapacity: 1, overflow: { bytes: 4 * MIB } })
-    .catch((error) => error.name);
+    .map(range(40).pipe(map(create[kind])), { solver: 'openBitmaps', overflow: { bytes: 4 * MIB } })
+    .catch((error) => String(error));
 
 export const leaks = async () => ({ worker: await run('openBitmaps'), page: openBitmaps() });
 
