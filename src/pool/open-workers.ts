@@ -9,6 +9,7 @@ import {
   lingeringThreads,
   noteOrigin,
   openLogs,
+  WORKER_EXAMPLE,
   warn,
   warnOnce,
 } from '#platform';
@@ -78,7 +79,7 @@ function spreading<T, R>({ solve, isBare, links, offer }: CheckedWorker<T, R> & 
 
 const INLINE_WARNING =
   'The worker is a function with parameters, so it runs on this thread. For threads, give a worker file: ' +
-  "new URL('./solve.worker.js', import.meta.url). In tests, use inlineWorker of rearguard/testing.";
+  `${WORKER_EXAMPLE}. In tests, use inlineWorker of rearguard/testing.`;
 
 /** Returns the clock of a pool with such workers. Without threads, it is one that can be virtual. */
 export const clockOf = ({ kind }: Pick<CheckedWorker, 'kind'>): SchedulerLike =>

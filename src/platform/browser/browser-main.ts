@@ -60,7 +60,7 @@ export { warn, warnOnce } from './console-warnings.js';
 export { loadThreads } from './load-threads.js';
 export { noticeWorkers } from './notice-workers.js';
 export { startThread } from './web-worker.js';
-export { suggestForString, WORKER_FORMS } from './worker-forms.js';
+export { FACTORY_FORM as WORKER_EXAMPLE, suggestForString, WORKER_FORMS } from './worker-forms.js';
 
 /** Changes nothing: browsers deliver each message in a task of its own. */
 export const paceMessages = (events: ThreadEvents): ThreadEvents => events;

@@ -2,13 +2,15 @@
 // awaits something first. So it reads the script, and fails the worker only if the source proves a mistake.
 import { clearTimeout, setTimeout } from '../../base/interop/real-timers.js';
 import { warnOnce } from './console-warnings.js';
-import { FACTORY_FORM, SCRIPT_FORM } from './worker-forms.js';
+import { FACTORY_FORM } from './worker-forms.js';
 
 declare const location: { readonly href: string };
 
 /** Most workers answer sooner, and their scripts are never read. */
 const INSPECT_AFTER_MS = 500;
 const WARN_AFTER_MS = 5_000;
+
+const SCRIPT_FORM = 'export default exposeSolver((task) => …), with exposeSolver from rearguard/worker';
 
 const STATIC_IMPORT = /\b(?:import|from)\s*["']((?:\.{0,2}\/|https?:|blob:|data:)[^"']*)["']/g;
 /** An error message of threads.js, which every worker contains even if it is minified, or a way to load more code. */

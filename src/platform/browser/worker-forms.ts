@@ -1,8 +1,6 @@
 /** The form of the `worker` option that bundlers recognize. */
 export const FACTORY_FORM = "() => new Worker(new URL('./solve.worker.js', import.meta.url), { type: 'module' })";
 
-export const SCRIPT_FORM = "import { exposeSolver } from 'rearguard/worker'; export default exposeSolver((task) => …)";
-
 /** What the `worker` option accepts, for error messages. A URL is not suggested, because it needs the plugin. */
 export const WORKER_FORMS: string = `a factory such as ${FACTORY_FORM}`;
 

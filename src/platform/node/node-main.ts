@@ -46,7 +46,7 @@ export { loadHints } from './start/load-hints.js';
 export { noticeWorkers } from './start/notice-workers.js';
 export { startDeadline } from './start/start-deadline.js';
 export { noteOrigin } from './start/surroundings.js';
-export { suggestForString, WORKER_FORMS } from './start/worker-forms.js';
+export { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from './start/worker-forms.js';
 export { whyUnsupported } from './unsupported-options.js';
 export { carriers } from './worker-isolation.js';
 export { copyLargeBuffers, paceMessages } from './worker-messages.js';
