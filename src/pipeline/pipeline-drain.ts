@@ -1,5 +1,5 @@
 import type { Subscriber } from 'rxjs';
-import { warn } from '#platform';
+import { captureContext, warn } from '#platform';
 import type { Connection, Link, StopRequest } from '../base/contract/pipeline.js';
 import { isInner } from '../base/interop/rxjs-internals.js';
 import { rxjsClock } from '../platform/clocks.js';
@@ -150,7 +150,8 @@ export class PipelineDrain {
   }
 
   private after(ms: number, work: () => void): void {
-    if (!this.subscriber.closed) this.subscriber.add(rxjsClock.schedule(work, ms));
+    const inContext = captureContext();
+    if (!this.subscriber.closed) this.subscriber.add(rxjsClock.schedule(() => inContext(work), ms));
   }
 }
 

@@ -2,12 +2,13 @@ import { asyncScheduler, type SchedulerLike, Subscription } from 'rxjs';
 import { afterPendingEvents, now } from '#platform';
 import { clearTimeout, setTimeout } from '../base/interop/real-timers.js';
 import { unrefAction } from '../base/interop/rxjs-internals.js';
+import { isInFakeAsync, outsideZone } from '../base/interop/zones.js';
 import { FairClock } from './fair-clock.js';
 import { timerScheduler } from './timer-scheduler.js';
 
 /** The clock of real workers. It has fractions of milliseconds, and ignores fake timers and virtual time. */
 export const wallClock: SchedulerLike = timerScheduler(now, (work, ms) => {
-  const timer = setTimeout(work, ms);
+  const timer = outsideZone(() => setTimeout(work, ms));
   return { unsubscribe: () => clearTimeout(timer) };
 });
 
@@ -16,7 +17,8 @@ export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true
   const dueAt = asyncScheduler.now() + ms;
   // A timer that is due fires for nothing: the virtual time of RxJS can break if it is unsubscribed.
   const own = new Subscription(() => asyncScheduler.now() === dueAt || timer.unsubscribe());
-  const timer = asyncScheduler.schedule(() => own.closed || work(), ms);
+  const start = (): Subscription => asyncScheduler.schedule(() => own.closed || work(), ms);
+  const timer = isInFakeAsync() ? start() : outsideZone(start);
   if (!keepsProcessAlive) unrefAction(timer);
   return own;
 }

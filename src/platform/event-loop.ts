@@ -1,6 +1,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { captureContext } from '#platform';
 import type { EventLoop } from '../base/contract/source.js';
+import { outsideZone } from '../base/interop/zones.js';
 import { nextTurn } from './next-turn.js';
 
 /** The real clock and event loop. */
@@ -8,7 +9,7 @@ export const eventLoop: EventLoop = {
   now: () => performance.now(),
   yieldToLoop(resume) {
     const inContext = captureContext();
-    return nextTurn(() => inContext(resume));
+    return outsideZone(() => nextTurn(() => inContext(resume)));
   },
 };
 
@@ -19,6 +20,7 @@ export const eventLoop: EventLoop = {
 export const eventLoopOf = (clock: SchedulerLike): EventLoop => ({
   now: () => clock.now(),
   yieldToLoop(resume) {
+    const inContext = captureContext();
     const cancel = (): void => {
       cancelTurn();
       timer.unsubscribe();
@@ -28,7 +30,7 @@ export const eventLoopOf = (clock: SchedulerLike): EventLoop => ({
       resume();
     };
     const cancelTurn = eventLoop.yieldToLoop(resumeOnce);
-    const timer = clock.schedule(resumeOnce);
+    const timer = clock.schedule(() => inContext(resumeOnce));
     return cancel;
   },
 });

@@ -72,7 +72,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
   }
 
   cancel(reason: unknown): void {
-    this.observer.error(reason);
+    this.inContext(() => this.observer.error(reason));
   }
 
   abort(reason: unknown): void {

@@ -1,6 +1,7 @@
 import { map, timer } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { clearTimeout, setTimeout, unfaked } from '../../base/interop/real-timers.js';
+import { captureZone, outsideZone } from '../../base/interop/zones.js';
 import { nextTurn } from '../next-turn.js';
 import type { closestName as nearestInNode } from '../node/closest-name.js';
 import type { debugging as debuggingInNode } from '../node/inspector/debugging.js';
@@ -26,8 +27,8 @@ export const defaultSize = (): number => navigator.hardwareConcurrency ?? 4;
 /** Whether the bundler has resolved the package with the `development` condition. */
 export const isDevelopment = (): boolean => DEVELOPMENT;
 
-/** Does nothing: browsers have no async context. */
-export const captureContext = (): (<R>(work: () => R) => R) => (work) => work();
+/** Captures the current async context, which in a browser exists only with zone.js. */
+export const captureContext = (): (<R>(work: () => R) => R) => captureZone() ?? ((work) => work());
 
 const performance = unfaked('performance', globalThis.performance);
 
@@ -39,12 +40,12 @@ export const clockOrigin = (): number => performance.timeOrigin;
 
 /** Runs `work` after `ms`. Returns a function that cancels it. */
 export const background = (work: () => void, ms: number): (() => void) => {
-  const timer = setTimeout(work, ms);
+  const timer = outsideZone(() => setTimeout(work, ms));
   return () => clearTimeout(timer);
 };
 
 /** Calls back once all messages and events that have arrived are handled. */
-export const afterPendingEvents = (then: () => void): void => void nextTurn(() => nextTurn(then));
+export const afterPendingEvents = (then: () => void): void => void outsideZone(() => nextTurn(() => nextTurn(then)));
 
 /** Emits when the start of a worker has taken too long. */
 export const startDeadline: typeof startDeadlineInNode = (timeout, clock) =>

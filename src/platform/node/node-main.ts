@@ -1,6 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { availableParallelism } from 'node:os';
 import { clearTimeout, setImmediate, setTimeout } from '../../base/interop/real-timers.js';
+import { captureZone, outsideZone } from '../../base/interop/zones.js';
 import type { OpenChannels } from '../platform-types.js';
 import { afterMessages } from './after-messages.js';
 import { cpuQuota } from './cpu-quota.js';
@@ -16,12 +17,14 @@ export const defaultSize = (): number => Math.min(availableParallelism(), cpuQuo
 /** Captures the current async context. The returned function runs callbacks in it. `AsyncLocalStorage.snapshot()` does the same, but costs 2.7 kB and 26 µs per call. */
 export function captureContext(): <R>(work: () => R) => R {
   const context = new AsyncResource('rearguard');
+  const inZone = captureZone();
+  if (inZone) return (work) => context.runInAsyncScope(() => inZone(work));
   return (work) => context.runInAsyncScope(work);
 }
 
 /** Runs `work` after `ms`, without keeping the process alive. Returns a function that cancels it. */
 export const background = (work: () => void, ms: number): (() => void) => {
-  const timer = setTimeout(work, ms).unref();
+  const timer = outsideZone(() => setTimeout(work, ms)).unref();
   return () => clearTimeout(timer);
 };
 

@@ -64,7 +64,7 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
     const inContext = captureContext();
     const outlet = new Outlet();
     const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, onDropped as PullFromOptions<T>['onDropped']);
-    subscriber.add(() => emitter.close());
+    subscriber.add(() => inContext(() => emitter.close()));
     outlet.supplier = emitter;
     outlet.connect(subscriber);
     outlet.onResume = () => emitter.run();

@@ -131,7 +131,7 @@ export function taskCallbacks(
   return {
     marks: marks && ((values) => inContext(() => marks(values))),
     payload: payload && ((value) => inContext(() => readPayload(payload, value))),
-    retryAfter: (task, thrown) => inContext(() => retryAfter(retry, task, thrown)),
+    retryAfter: (task, thrown) => retry && inContext(() => retryAfter(retry, task, thrown)),
     progress: onProgress && ((task, value) => inContext(() => onProgress(value, task.value))),
   };
 }

@@ -1,4 +1,5 @@
 import { Observable, type SchedulerLike, Subject, type Subscription, tap } from 'rxjs';
+import { captureContext } from '#platform';
 import type { DemandScheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource, Overflow } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
@@ -123,7 +124,7 @@ class Demand {
     const wanted = this.gate.missing - unanswered;
     // The source is slower than the workers, or has sent a short page and must be asked again.
     if (!isDue && wanted > 0 && wanted < unanswered && unanswered >= PAGE) {
-      this.timer = this.clock.schedule(() => this.emitMissing(true), QUIET_MS);
+      this.whenQuiet(() => this.emitMissing(true));
       return;
     }
     this.isEmitting = true;
@@ -152,11 +153,16 @@ class Demand {
     if (!this.isDrained) return;
     // The page may be longer than the demand.
     this.timer?.unsubscribe();
-    this.timer = this.clock.schedule(() => this.gate.drain(), QUIET_MS);
+    this.whenQuiet(() => this.gate.drain());
   }
 
   complete(): void {
     this.timer?.unsubscribe();
     this.increments$.complete();
+  }
+
+  private whenQuiet(work: () => void): void {
+    const inContext = captureContext();
+    this.timer = this.clock.schedule(() => inContext(work), QUIET_MS);
   }
 }

@@ -11,6 +11,7 @@ import {
 import { afterPendingEvents, debugging, startDeadline, warnOfLowerLimit } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
+import { captureZone, outsideZone } from '../../../base/interop/zones.js';
 import { decodeError } from '../../../base/wire/decode-error.js';
 import type { StartFrame } from '../../../base/wire/handshake.js';
 import type {
@@ -71,6 +72,12 @@ export interface ThreadHandleEvents {
 /** A thread is `exiting` when it was asked to exit, and `leaving` when it has announced its end itself. */
 type State = 'starting' | 'ready' | 'exiting' | 'leaving' | 'gone';
 
+/** A worker factory is user code, and may add listeners of its own. */
+function withCurrentZone(source: WorkerSource): WorkerSource {
+  const inZone = captureZone();
+  return inZone && source.kind === 'factory' ? { ...source, create: () => inZone(() => source.create()) } : source;
+}
+
 /** The main-thread end of a thread or process, whatever runs in it: it starts it, watches it, and ends it. */
 export class ThreadHandle {
   /** How far the start has come. It outlasts the state `starting`, because it explains a failure. */
@@ -93,7 +100,8 @@ export class ThreadHandle {
     this.file = { file: source.kind === 'url' ? shownFile(source.url) : undefined, call };
     this.state$.pipe(switchMap((state) => this.deadlineOf(state))).subscribe();
     try {
-      this.thread = this.start();
+      const inCallerZone = withCurrentZone(source);
+      this.thread = outsideZone(() => this.start(inCallerZone));
     } catch (cause) {
       this.fail(startFailure(cause));
     }
@@ -140,8 +148,8 @@ export class ThreadHandle {
     return this.cause === 'terminated' ? undefined : this.cause;
   }
 
-  private start(): RawThread {
-    const { carrier, source, thread, ending } = this.config;
+  private start(source: WorkerSource): RawThread {
+    const { carrier, thread, ending } = this.config;
     const events: ThreadEvents = {
       message: (message, hasMore) => {
         const notice = noticeOf(message);
