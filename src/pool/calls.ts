@@ -14,6 +14,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import { retryAfter } from '../dispatch/retry-policy.js';
 import type { StreamHandlers } from '../dispatch/types.js';
+import type { TimeSlicer } from '../platform/platform-types.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import { type Caller, rejectCaller } from './caller-stack.js';
 import type { CheckedPoolOptions, CheckedTaskOptions } from './options/check-options.js';
@@ -35,9 +36,12 @@ interface Call extends Caller {
   readonly inContext: (<R>(work: () => R) => R) | undefined;
 }
 
+const resolveCaller = (call: Call, result: unknown): void => call.resolve(result);
+
 interface CallPool {
   readonly options: CheckedPoolOptions;
   readonly clock: SchedulerLike;
+  readonly slicer: TimeSlicer | undefined;
   readonly dispatcher: Dispatcher;
   readonly streams: OpenStreams;
   readonly observers: ObserverHub;
@@ -90,6 +94,12 @@ export class Calls {
       if (this.reserved > 0) this.reserved--;
       stream.add(value, call);
     });
+  }
+
+  /** Resolves after the promises of the calls that have ended, which in a page may be waiting for a time slice. */
+  delivered(): Promise<void> | undefined {
+    const { slicer } = this.pool;
+    return slicer && new Promise((resolve) => slicer.schedule(resolve));
   }
 
   endInput(): void {
@@ -219,7 +229,7 @@ class CallStream implements StreamHandlers {
   }
 
   deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): number {
-    for (let at = 0; at < tasks.length; at++) this.take(tasks[at] as Task)?.resolve(values[at]);
+    for (let at = 0; at < tasks.length; at++) this.settle(tasks[at] as Task, resolveCaller, values[at]);
     return values.length;
   }
 
@@ -276,8 +286,15 @@ class CallStream implements StreamHandlers {
   }
 
   private reject(task: Task, error: unknown): void {
+    this.settle(task, rejectCaller, error);
+  }
+
+  private settle(task: Task, notify: (call: Call, outcome: unknown) => void, outcome: unknown): void {
+    const { slicer } = this.pool;
     const call = this.take(task);
-    if (call) rejectCaller(call, error);
+    if (!call) return;
+    if (slicer) slicer.schedule(() => notify(call, outcome));
+    else notify(call, outcome);
   }
 
   /** Removes and returns the call of a task. Returns undefined if it has already settled. */

@@ -1,6 +1,6 @@
 import { audit, first, Observable, Subject, share, startWith } from 'rxjs';
 import { registeredSerializer } from '#inline';
-import { captureContext, channels } from '#platform';
+import { captureContext, channels, timeSlicer } from '#platform';
 import type { LogLine } from '../base/contract/log-line.js';
 import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import { queueMicrotask } from '../base/interop/real-timers.js';
@@ -121,6 +121,7 @@ export class PoolEngine {
     return {
       ...config,
       sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, clock: config.clock, eventLoop },
+      slicer: config.clock === wallClock ? timeSlicer : undefined,
       observers: new ObserverHub(),
       members: new Members(),
       changed$: this.changed$,

@@ -2,6 +2,7 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import type { SourceStartOptions } from '../base/contract/source.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
+import type { TimeSlicer } from '../platform/platform-types.js';
 import type { Members } from '../quorum/members.js';
 import type { OpenLink } from '../workers/link/link.js';
 import type { Supervisor } from '../workers/supervisor.js';
@@ -21,6 +22,8 @@ export interface PoolConfig {
 /** What the components of a pool share. */
 export interface PoolContext extends PoolConfig {
   readonly sourceOptions: SourceStartOptions;
+  /** Undefined in Node, and for inline workers, whose time may be virtual. */
+  readonly slicer: TimeSlicer | undefined;
   readonly observers: ObserverHub;
   readonly members: Members;
   /** Emits for each call of `changed`. That is at least once per batch, so subscribe only while waiting for something. */

@@ -1,5 +1,6 @@
 import { ArrayQueue } from '../base/collections/array-queue.js';
 import { isThenable } from '../base/interop/is-thenable.js';
+import type { TimeSlicer } from '../platform/platform-types.js';
 
 export interface Calls<I> {
   /** Calls the user's function. May throw, or return a promise. */
@@ -29,13 +30,15 @@ export class CallQueue<I> {
   private readonly calls: Calls<I>;
   private readonly backlog = new ArrayQueue<I>();
   private readonly turns = new ArrayQueue<Turn<I>>();
+  private readonly shouldYield: (() => boolean) | undefined;
   private running = 0;
   private isWorking = false;
 
-  constructor(calls: Calls<I>, concurrency: number = Infinity, keepsOrder = false) {
+  constructor(calls: Calls<I>, concurrency: number = Infinity, keepsOrder = false, slicer?: TimeSlicer) {
     this.calls = calls;
     this.concurrency = concurrency;
     this.keepsOrder = keepsOrder;
+    this.shouldYield = slicer?.yieldPoint(() => calls.resume(() => this.work()));
   }
 
   get isIdle(): boolean {
@@ -48,7 +51,7 @@ export class CallQueue<I> {
 
   /** Starts calls up to the concurrency limit. An item that is pushed during a call waits until that call returns. */
   work(): void {
-    while (!this.isWorking && this.running < this.concurrency && this.backlog.size > 0) {
+    while (!this.isWorking && this.running < this.concurrency && this.backlog.size > 0 && !this.shouldYield?.()) {
       this.isWorking = true;
       try {
         this.begin(this.backlog.take());

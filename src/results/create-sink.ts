@@ -1,3 +1,4 @@
+import type { TimeSlicer } from '../platform/platform-types.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
 import { OutcomeBuffer, PullBuffer, PushBuffer } from './result-buffer.js';
@@ -13,16 +14,17 @@ export function createSink(
   options: ProcessingOptions & { readonly resultCapacity: number },
   inContext: InContext,
   events: SinkEvents,
+  slicer?: TimeSlicer,
 ): ResultSink {
   if (wanted === 'outcomes') {
-    const outcomes = new OutcomeBuffer(consumer, inContext, events);
+    const outcomes = new OutcomeBuffer(consumer, inContext, events, slicer);
     return options.ordered ? new OrderedSink(outcomes, events, true) : outcomes;
   }
   const buffer =
     wanted === 'values'
-      ? new PushBuffer(consumer, inContext, events)
+      ? new PushBuffer(consumer, inContext, events, slicer)
       : new PullBuffer(consumer, inContext, events, options.resultCapacity);
   const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;
-  const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events) : buffer;
+  const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events, slicer) : buffer;
   return options.ordered ? new OrderedSink(sink, events, handlesFailures) : sink;
 }

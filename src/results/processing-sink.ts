@@ -5,6 +5,7 @@ import type { DeadLetter, FailedAttempt } from '../base/contract/outcome.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
 import { queueMicrotask } from '../base/interop/real-timers.js';
+import type { TimeSlicer } from '../platform/platform-types.js';
 import { CallQueue, type Calls } from './call-queue.js';
 import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
 import type { ResultBuffer } from './result-buffer.js';
@@ -73,17 +74,17 @@ export class ProcessingSink implements ResultSink, Calls<Item> {
   private releasedOthers = 0;
   private onIdle: (() => void) | undefined;
 
-  constructor(options: ProcessingOptions, buffer: ResultBuffer, events: SinkEvents) {
+  constructor(options: ProcessingOptions, buffer: ResultBuffer, events: SinkEvents, slicer?: TimeSlicer) {
     const { onOutcome, processConcurrency, ordered } = options;
     this.timed = onOutcome !== undefined;
     this.options = options;
     this.buffer = buffer;
     buffer.ownsValues = !onOutcome && !options.processResult;
     this.events = events;
-    this.results = new CallQueue<Item>(this, processConcurrency, ordered);
+    this.results = new CallQueue<Item>(this, processConcurrency, ordered, slicer);
     // In an unordered stream, failed tasks do not wait for `processResult`.
-    this.failures = ordered ? this.results : new CallQueue<Item>(this, processConcurrency, false);
-    this.reporter = onOutcome && new OutcomeReporter(onOutcome, options, this);
+    this.failures = ordered ? this.results : new CallQueue<Item>(this, processConcurrency, false, slicer);
+    this.reporter = onOutcome && new OutcomeReporter(onOutcome, options, this, slicer);
   }
 
   deliver(worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], times: RunTimes): number {
@@ -256,7 +257,12 @@ class OutcomeReporter {
   private stopped: Cancellation;
   private hasWarned = false;
 
-  constructor(onOutcome: (outcome: AnyOutcome) => unknown, options: ProcessingOptions, sink: ProcessingSink) {
+  constructor(
+    onOutcome: (outcome: AnyOutcome) => unknown,
+    options: ProcessingOptions,
+    sink: ProcessingSink,
+    slicer?: TimeSlicer,
+  ) {
     this.sink = sink;
     this.isOrdered = options.ordered;
     const resume = (work: () => void): void => sink.resume(work);
@@ -267,6 +273,8 @@ class OutcomeReporter {
     this.queued = new CallQueue(
       { call, threw: (item, error) => this.threw(error, item), done: (item) => sink.release(item), resume },
       options.ordered ? 1 : options.processConcurrency,
+      false,
+      slicer,
     );
     this.immediate = new CallQueue({ call: onOutcome, threw: (_, error) => this.threw(error), done() {}, resume });
   }

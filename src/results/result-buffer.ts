@@ -4,6 +4,7 @@ import type { FailedAttempt } from '../base/contract/outcome.js';
 import type { Task, WorkerId } from '../base/contract/task.js';
 import { dropHeld } from '../base/interop/held.js';
 import { rxjsClock } from '../platform/clocks.js';
+import type { TimeSlicer } from '../platform/platform-types.js';
 import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
 import type {
   Consumer,
@@ -76,17 +77,22 @@ export abstract class ResultBuffer implements ResultSink {
   }
 }
 
-/** The result buffer of an Observable. Values pass straight through unless a downstream stage has paused the stream. */
+/**
+ * The result buffer of an Observable. Values pass straight through unless a downstream stage has paused the stream, or
+ * the page needs time to paint.
+ */
 export class PushBuffer extends ResultBuffer {
   private readonly consumer: Consumer<unknown>;
+  private readonly shouldYield: (() => boolean) | undefined;
   private isFlushing = false;
   private isDiscarding = false;
   private onEmpty: (() => void) | undefined;
 
-  constructor(consumer: Consumer<unknown>, inContext: InContext, events: SinkEvents) {
+  constructor(consumer: Consumer<unknown>, inContext: InContext, events: SinkEvents, slicer?: TimeSlicer) {
     const { outlet } = consumer;
     super((work) => inContext(() => outlet.batch(work)), events);
     this.consumer = consumer;
+    this.shouldYield = slicer?.yieldPoint(() => this.flush());
     outlet.waiting = this.values;
     outlet.onResume = () => this.flush();
     outlet.onFail = () => {
@@ -98,7 +104,7 @@ export class PushBuffer extends ResultBuffer {
 
   add(value: unknown): number {
     const { consumer, values } = this;
-    if (values.size === 0 && !consumer.outlet.isPaused) {
+    if (values.size === 0 && this.canEmit()) {
       this.emit(value);
       return 1;
     }
@@ -112,6 +118,13 @@ export class PushBuffer extends ResultBuffer {
     else done();
   }
 
+  private canEmit(): boolean {
+    const { consumer, shouldYield } = this;
+    if (consumer.outlet.isPaused) return false;
+    // Results must not trickle in after an abort.
+    return !shouldYield || consumer.closed || consumer.outlet.cancellation !== undefined || !shouldYield();
+  }
+
   private emit(value: unknown): void {
     const { consumer } = this;
     if (this.isDiscarding || consumer.closed) return void this.skip(value);
@@ -120,12 +133,12 @@ export class PushBuffer extends ResultBuffer {
   }
 
   private flush(): void {
-    const { values, consumer } = this;
+    const { values } = this;
     if (this.isFlushing || values.size === 0) return;
     let consumed = 0;
     this.batch(() => {
       this.isFlushing = true;
-      for (; values.size > 0 && !consumer.outlet.isPaused; consumed++) this.emit(values.take());
+      for (; values.size > 0 && this.canEmit(); consumed++) this.emit(values.take());
       this.isFlushing = false;
     });
     this.events.consumed(consumed);

@@ -14,7 +14,8 @@ import type { startDeadline as startDeadlineInNode } from '../node/start/start-d
 import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
-import type { LoadHints, OpenChannels, Signals, ThreadEvents } from '../platform-types.js';
+import type { LoadHints, OpenChannels, Signals, ThreadEvents, TimeSlicer } from '../platform-types.js';
+import { PageSlicer } from './page-slicer.js';
 
 declare const navigator: { readonly hardwareConcurrency?: number };
 
@@ -35,6 +36,10 @@ const performance = unfaked('performance', globalThis.performance);
 /** Milliseconds since a fixed moment, with fractions. */
 export const now = (): number => performance.now();
 
+const pageSlicer = /* @__PURE__ */ new PageSlicer(now);
+
+export const timeSlicer: TimeSlicer | undefined = pageSlicer;
+
 /** Origin of `now`, in ms of a clock that all threads share. Threads use it to convert each other's times. */
 export const clockOrigin = (): number => performance.timeOrigin;
 
@@ -45,7 +50,13 @@ export const background = (work: () => void, ms: number): (() => void) => {
 };
 
 /** Calls back once all messages and events that have arrived are handled. */
-export const afterPendingEvents = (then: () => void): void => void outsideZone(() => nextTurn(() => nextTurn(then)));
+export function afterPendingEvents(then: () => void): void {
+  const finish = (): void => {
+    pageSlicer.flushMessages();
+    then();
+  };
+  outsideZone(() => nextTurn(() => nextTurn(finish)));
+}
 
 /** Emits when the start of a worker has taken too long. */
 export const startDeadline: typeof startDeadlineInNode = (timeout, clock) =>
@@ -63,8 +74,17 @@ export { noticeWorkers } from './notice-workers.js';
 export { startThread } from './web-worker.js';
 export { FACTORY_FORM as WORKER_EXAMPLE, suggestForString, WORKER_FORMS } from './worker-forms.js';
 
-/** Changes nothing: browsers deliver each message in a task of its own. */
-export const paceMessages = (events: ThreadEvents): ThreadEvents => events;
+/** Holds back the events of a worker while the page is busy with earlier results. They keep their order. */
+export const paceMessages = (events: ThreadEvents): ThreadEvents => ({
+  message: (data) => pageSlicer.receive(() => events.message(data)),
+  unreadable: (error) => pageSlicer.receive(() => events.unreadable(error)),
+  error(error) {
+    // The first cause of a failure counts, so this one cannot wait.
+    pageSlicer.flushMessages();
+    events.error(error);
+  },
+  exit: (...end) => pageSlicer.receive(() => events.exit(...end)),
+});
 
 /** Does nothing: in browsers, large buffers are cloned with their frame. */
 export const copyLargeBuffers = (_frame: unknown): undefined => undefined;

@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { availableParallelism } from 'node:os';
 import { clearTimeout, setImmediate, setTimeout } from '../../base/interop/real-timers.js';
 import { captureZone, outsideZone } from '../../base/interop/zones.js';
-import type { OpenChannels } from '../platform-types.js';
+import type { OpenChannels, TimeSlicer } from '../platform-types.js';
 import { afterMessages } from './after-messages.js';
 import { cpuQuota } from './cpu-quota.js';
 import { channels as openChannels } from './diagnostics-channels.js';
@@ -54,6 +54,9 @@ export { whyUnsupported } from './unsupported-options.js';
 export { carriers } from './worker-isolation.js';
 export { copyLargeBuffers, paceMessages } from './worker-messages.js';
 export { loadThreads, startThread } from './worker-threads.js';
+
+/** Node has nothing to paint, so it delivers each batch of results at once. */
+export const timeSlicer: TimeSlicer | undefined = undefined;
 
 /** Publishes the events of a pool on `node:diagnostics_channel`. */
 export const channels: OpenChannels | undefined = openChannels;

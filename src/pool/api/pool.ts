@@ -166,7 +166,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    */
   get idle(): Promise<void> {
     // A call may be rejected one microtask late, and its caller must hear of that first.
-    return lastValueFrom(this.core.idle$).then();
+    return lastValueFrom(this.core.idle$).then(() => this.core.parts.calls.delivered());
   }
 
   /**
@@ -464,6 +464,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     if (cancelsWaiting(options)) shutdown.close(withCause(CLOSED), 'cancel');
     else shutdown.close(CLOSED);
     const teardown = await lastValueFrom(shutdown.stopped$);
+    await this.core.parts.calls.delivered();
     if (teardown) throw teardown.error;
   }
 
@@ -478,6 +479,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   async terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
     this.core.shutdown.terminate(reason);
     await lastValueFrom(this.core.shutdown.stopped$);
+    await this.core.parts.calls.delivered();
   }
 
   /** Calls `close`, for `await using`. */

@@ -1,6 +1,7 @@
 import { BehaviorSubject, filter, firstValueFrom } from 'rxjs';
 import type { Ticket } from '../../base/contract/pipeline.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
+import type { TimeSlicer } from '../../platform/platform-types.js';
 import type { PullingConsumer, ReadableBuffer } from '../../results/result-sink.js';
 import type { Ending, Stream } from './stream.js';
 
@@ -27,6 +28,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   /** See `endsReads`. */
   readonly returnEndsReads = true;
   private readonly open: OpenStream;
+  private readonly shouldYield: (() => boolean) | undefined;
   private readonly phase$ = new BehaviorSubject<'unstarted' | 'open' | 'ended'>('unstarted');
   private stream: Cancellable | undefined;
   private buffer: ReadableBuffer | undefined;
@@ -38,8 +40,9 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   private readonly ticketsByLoop: [Ticket[], ...Ticket[][]] = [[]];
   private hasLoop = false;
 
-  constructor(open: OpenStream) {
+  constructor(open: OpenStream, slicer?: TimeSlicer) {
     this.open = open;
+    this.shouldYield = slicer?.yieldPoint(() => this.answerReads());
   }
 
   /** Starts the stream, unless it was started before. */
@@ -121,6 +124,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
       for (const tickets of this.ticketsByLoop) release(tickets, false);
     }
     while (reads.length > 0 && buffer && buffer.size > 0) {
+      if (this.shouldYield?.()) return;
       const read = reads.shift() as PendingRead<R>;
       const result = buffer.take();
       const isHeld = result instanceof Held;

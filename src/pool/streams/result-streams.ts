@@ -53,14 +53,16 @@ export class ResultStreams {
 
   iterator<V>(scheduler: unknown, options: StreamOptions): AsyncIterableIterator<V> {
     const definition = defineStream(scheduler, options, this.poolOptions);
-    const results = new ResultIterator<V>((consumer, ended) =>
-      this.open(definition, {
-        wanted: 'pulled values',
-        consumer,
-        inContext: captureContext(),
-        completesEarly: false,
-        ended,
-      }),
+    const results = new ResultIterator<V>(
+      (consumer, ended) =>
+        this.open(definition, {
+          wanted: 'pulled values',
+          consumer,
+          inContext: captureContext(),
+          completesEarly: false,
+          ended,
+        }),
+      this.pool.parts.slicer,
     );
     return (definition.journal?.withPipes(results) as typeof results | undefined) ?? results;
   }
@@ -83,7 +85,7 @@ export class ResultStreams {
         onEnd(ending);
       };
       return this.open(definition, { wanted: 'pulled values', consumer, inContext, completesEarly: false, ended });
-    });
+    }, this.pool.parts.slicer);
     const readable = new ReadableStream<V>(
       {
         async pull(controller) {

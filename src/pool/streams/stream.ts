@@ -22,6 +22,7 @@ import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-liste
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { StreamHandlers } from '../../dispatch/types.js';
 import type { Outlet } from '../../pipeline/outlet.js';
+import type { TimeSlicer } from '../../platform/platform-types.js';
 import { incompleteError, interruptionWarning } from '../../quorum/early-end.js';
 import type { Members } from '../../quorum/members.js';
 import { createSink } from '../../results/create-sink.js';
@@ -56,6 +57,7 @@ export interface StreamPool {
   readonly dispatcher: Dispatcher;
   readonly members: Members;
   readonly clock: SchedulerLike;
+  readonly slicer: TimeSlicer | undefined;
   readonly sourceOptions: SourceStartOptions;
   /** Returns an error if the workers are known to lack this solver. */
   checkSolver(name: string | undefined): Ending;
@@ -130,7 +132,8 @@ export class Stream implements SinkEvents, Stage, Supplier {
     this.outlet = destination.wanted === 'pulled values' ? undefined : destination.consumer.outlet;
     if (this.outlet) this.outlet.supplier = this;
     this.journal = definition.newSession?.();
-    const make: MakeSink = (target, options, events) => createSink(target, options, destination.inContext, events);
+    const make: MakeSink = (target, options, events) =>
+      createSink(target, options, destination.inContext, events, pool.slicer);
     this.sink = this.journal?.sink(make, destination, this) ?? make(destination, definition.options, this);
   }
 
