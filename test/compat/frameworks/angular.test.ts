@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { preview } from 'vite';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { startBrowser } from '../browser/support/browsers.js';
 import { buildApp } from './build-app.js';
 
-test('an Angular app shows results as they come, and cancels its tasks when the component goes', async () => {
-  const folder = await buildApp('angular', 'ng', 'build');
+async function openApp(...buildArgs: string[]) {
+  const folder = await buildApp('angular', 'ng', 'build', ...buildArgs);
   const server = await preview({
     root: join(folder, 'dist/app'),
     configFile: false,
@@ -13,24 +13,36 @@ test('an Angular app shows results as they come, and cancels its tasks when the 
     build: { outDir: 'browser' },
     preview: { host: '127.0.0.1', port: 0 },
   });
+  onTestFinished(() => server.close());
   const browser = await startBrowser('chromium');
-  try {
-    const page = await browser.newPage();
-    const errors: Error[] = [];
-    page.on('pageerror', (error) => errors.push(error));
-    await page.goto(`http://127.0.0.1:${(server.httpServer.address() as { port: number }).port}/`);
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+  const errors: Error[] = [];
+  page.on('pageerror', (error) => errors.push(error));
+  await page.goto(`http://127.0.0.1:${(server.httpServer.address() as { port: number }).port}/`);
+  return { page, errors };
+}
 
-    const results = page.getByRole('listitem');
-    await expect.poll(() => results.allTextContents()).toContain('9592 primes below 100000');
-    await expect.poll(() => results.count()).toBeGreaterThan(3);
+test('an Angular app shows results as they come, and cancels its tasks when the component goes', async () => {
+  const { page, errors } = await openApp();
+  const results = page.getByRole('listitem');
+  await expect.poll(() => results.allTextContents()).toContain('9592 primes below 100000');
+  await expect.poll(() => results.count()).toBeGreaterThan(3);
 
-    // The list never ends by itself: the tasks only stop if they are cancelled.
-    await page.getByRole('button', { name: 'Close the list' }).click();
-    await expect.poll(() => page.locator('p').textContent()).toMatch(/^\d+ tasks done, 0 running$/);
-    expect(await results.count()).toBe(0);
-    expect(errors).toEqual([]);
-  } finally {
-    await browser.close();
-    await server.close();
+  // The list never ends by itself: the tasks only stop if they are cancelled.
+  await page.getByRole('button', { name: 'Close the list' }).click();
+  await expect.poll(() => page.locator('p').textContent()).toMatch(/^\d+ tasks done, 0 running$/);
+  expect(await results.count()).toBe(0);
+  expect(errors).toEqual([]);
+});
+
+test('an Angular app with zone.js shows results from a plain field, and is stable while its pool is open', async () => {
+  const { page, errors } = await openApp('--configuration', 'zone');
+  for (const [limit, shown] of Object.entries({ 10: '4', 100: '4, 25', 1000: '4, 25, 168' })) {
+    await page.locator('input').fill(limit);
+    await page.locator('input').blur();
+    await expect.poll(() => page.locator('output').textContent()).toBe(shown);
+    expect(await page.locator('body').getAttribute('class')).toBe('stable');
   }
+  expect(errors).toEqual([]);
 });

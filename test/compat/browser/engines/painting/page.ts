@@ -1,0 +1,95 @@
+import { mapAsync, openPool, solveWith, type WorkerOf } from 'rearguard';
+import { filter, firstValueFrom, lastValueFrom, noop } from 'rxjs';
+
+const worker: WorkerOf<typeof import('./rows.worker.js')> = () => new Worker('/rows.worker.js', { type: 'module' });
+const pool = openPool(worker, { size: 1, batch: 300 });
+const rows = Array.from({ length: 300 }, (_, row) => row);
+const solver = 'echo';
+
+/** Takes a millisecond, so a busy machine can only lower the number of calls in a slice. */
+function render(): void {
+  for (const until = performance.now() + 1; performance.now() < until; );
+}
+
+/** Resolves when so many more tasks are done. */
+async function done(count: number): Promise<void> {
+  const before = await firstValueFrom(pool.status$);
+  await firstValueFrom(pool.status$.pipe(filter((status) => status.done >= before.done + count)));
+}
+
+const consumers: Record<string, (show: () => void) => Promise<unknown>> = {
+  subscribe: (show) => pool.solve(rows, { solver }).forEach(show),
+  outcomes: (show) => pool.outcomes(rows, { solver: 'fail' }).forEach(show),
+  generator: (show) => pool.solve([rows.length], { solver: 'count' }).forEach(show),
+  processResult: (show) => pool.map(rows, { solver, processResult: show }),
+  onOutcome: (show) => pool.solve(rows, { solver, onOutcome: show }).forEach(noop),
+  deadLetters: (show) => pool.solve(rows, { solver: 'fail', deadLetters: { next: show } }).forEach(noop),
+  'two stages': (show) => pool.solve(rows, { solver }).pipe(solveWith(pool, { solver })).forEach(show),
+  'many streams': (show) => Promise.all(rows.map((row) => pool.solve([row], { solver }).forEach(show))),
+  'before an error': (show) =>
+    pool
+      .solve([...rows, -1], { solver: 'failBelowZero' })
+      .forEach(show)
+      .catch(noop),
+  'ordered release'(show) {
+    // The first task fails, and its retry keeps the results of the others waiting.
+    const options = { ordered: true, retry: { attempts: 2, delay: 200 }, deadLetters: { next: noop } } as const;
+    return pool.solve([-1, ...rows], { solver: 'failBelowZero', ...options }).forEach(show);
+  },
+  'after a pause'(show) {
+    const buffered = done(rows.length);
+    return lastValueFrom(pool.solve(rows, { solver }).pipe(mapAsync(() => buffered.then(show))));
+  },
+  async iterate(show) {
+    for await (const _ of pool.iterate(rows, { solver })) show();
+  },
+  async 'for await'(show) {
+    for await (const _ of pool.solve(rows, { solver })) show();
+  },
+  run(show) {
+    for (const row of rows) void pool.call.echo(row).then(show);
+    return pool.idle;
+  },
+  'aborted calls'(show) {
+    const controller = new AbortController();
+    for (const row of rows) pool.call.echo(row, { signal: controller.signal }).catch(show);
+    controller.abort();
+    return pool.idle;
+  },
+};
+
+/** Counts all results, and the most that were delivered without a turn of the event loop. */
+export async function consume(name: string) {
+  const counts = { total: 0, mostInTurn: 0 };
+  let inTurn = 0;
+  const { port1, port2 } = new MessageChannel();
+  port1.onmessage = () => {
+    inTurn = 0;
+  };
+  await consumers[name]?.(() => {
+    if (inTurn++ === 0) port2.postMessage(undefined);
+    render();
+    counts.total++;
+    counts.mostInTurn = Math.max(counts.mostInTurn, inTurn);
+  });
+  port1.close();
+  return counts;
+}
+
+/** Aborts a stream between two slices, and counts the results that arrive after that. */
+export async function resultsAfterAbort() {
+  const controller = new AbortController();
+  let late = 0;
+  let hasAborted = false;
+  const abort = (): void => {
+    controller.abort();
+    hasAborted = true;
+  };
+  const show = (row: number): void => {
+    render();
+    if (row === 200) queueMicrotask(abort);
+    if (hasAborted) late++;
+  };
+  await pool.solve(rows, { solver, signal: controller.signal }).forEach(show).catch(noop);
+  return late;
+}

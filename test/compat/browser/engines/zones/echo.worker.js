@@ -1,0 +1,9 @@
+import { exposeSolver } from 'rearguard/worker';
+
+exposeSolver((task, context) => {
+  if (task === 'fail') throw new Error('failed');
+  if (task === 'crash') self.close();
+  if (task === 'crash' || task === 'hang') return new Promise(() => undefined);
+  if (task === 'report') context.report('halfway');
+  return task;
+});
