@@ -1,6 +1,7 @@
 interface Port {
   onmessage: (() => void) | null;
   postMessage(data: unknown): void;
+  start(): void;
   close(): void;
 }
 
@@ -19,6 +20,8 @@ export function nextTurn(work: () => void): () => void {
     close();
     work();
   };
+  // In WebKit, setting `onmessage` does not start the port if zone.js has patched that property.
+  port1.start();
   port2.postMessage(undefined);
   return close;
 }
