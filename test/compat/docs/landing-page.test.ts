@@ -6,10 +6,11 @@ const reliability = read('docs/internals/reliability.md');
 
 const toNumber = (text: string): number => Number(text.replaceAll(/[,*]/g, ''));
 
-/** The number in the row of a table that begins with `name`. */
+/** The sum of the numbers in the row of a table that begins with `name`. */
 function inRow(name: string): number {
   const row = reliability.split('\n').find((line) => line.startsWith(`| ${name} |`));
-  return toNumber(row?.split('|')[2] as string);
+  const cells = (row as string).split('|').slice(2, -1);
+  return cells.map(toNumber).reduce((sum, count) => sum + count);
 }
 
 it('has the counts of the last chaos run', () => {
