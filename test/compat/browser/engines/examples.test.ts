@@ -28,7 +28,7 @@ async function openExample(name: string) {
   };
 }
 
-test('the typeahead cancels stale queries and finds a city despite a typo', async () => {
+test('the typeahead answers the latest query despite a typo', async () => {
   const page = await openExample('typeahead');
   await expect.poll(() => page.text('#pool')).toContain('Workers');
 
