@@ -32,7 +32,7 @@ export function pack(value: unknown, moved: TransferList = []): Prepared {
   const replacements = trimViews(objects, moved);
   const images: ImageArguments[] = [];
   for (const image of moved.length > 0 ? objects : []) {
-    // Browsers copy the pixels of an `ImageData` even if its buffer is transferred.
+    // Chromium and WebKit copy the pixels of an `ImageData` even if its buffer is transferred.
     if (!(image instanceof ImageData && moved.includes(image.data.buffer))) continue;
     const { data, width, height, colorSpace, pixelFormat } = image;
     images.push([data, width, height, { colorSpace, pixelFormat }]);

@@ -5,6 +5,8 @@ export type Echo = (value: unknown) => Promise<unknown>;
 type Traveller = () => Promise<[sent: unknown, describe: (arrived: never) => string | false]>;
 
 const IS_PAGE = 'document' in globalThis;
+/** WebKit does not clone the cause of an error. */
+const CAUSE = IS_PAGE ? structuredClone(new Error('', { cause: 1 })).cause : 1;
 
 const classOf = (value: unknown): string => Object.getPrototypeOf(value).constructor.name;
 const keepsClass = async (sent: unknown): ReturnType<Traveller> => [
@@ -49,7 +51,8 @@ const TRAVELLERS: Record<string, Traveller> = {
     keepsClass(new (globalOf('WebAssembly').Module)(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0))),
   'an error of a built-in class, inside a value': async () => [
     new RangeError('outer', { cause: 1 }),
-    (arrived: Error) => arrived instanceof RangeError && arrived.message === 'outer' && arrived.cause === 1 && 'yes',
+    (arrived: Error) =>
+      arrived instanceof RangeError && arrived.message === 'outer' && arrived.cause === CAUSE && 'yes',
   ],
   'an instance of your class, with public fields': async () => [
     new (class Point {
