@@ -81,10 +81,12 @@ export class PageSlicer implements TimeSlicer {
 
   private step(): void {
     this.isStepScheduled = false;
-    const queue = this.deliveries.size > 0 ? this.deliveries : this.messages;
-    if (queue.size === 0 || !this.hasTime()) return;
+    const { deliveries, messages } = this;
+    if (deliveries.size + messages.size === 0 || !this.hasTime()) return;
     // The next step then runs before the microtasks of this one, so Angular detects changes only once per slice.
     this.scheduleStep();
-    queue.take()();
+    if (deliveries.size === 0) messages.take()();
+    // A message may have settled a call, which is delivered in the same step for that reason.
+    if (deliveries.size > 0) deliveries.take()();
   }
 }
