@@ -22,7 +22,8 @@ const CONSUMERS = [
 ];
 
 test('the event loop turns while a slow consumer receives many results', async () => {
-  const page = await openPage();
+  // Calls are batched only with shared memory.
+  const page = await openPage({ isolated: true });
   for (const consumer of CONSUMERS) {
     const { total, mostInTurn } = await page.call('consume', consumer);
     expect.soft(total, consumer).toBe(300);
