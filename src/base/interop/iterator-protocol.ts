@@ -33,10 +33,12 @@ export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
 export const isAsyncIterable = (source: Partial<AsyncIterable<unknown> & { getReader: unknown }>): boolean =>
   typeof (source[Symbol.asyncIterator] ?? source.getReader) === 'function';
 
-/** Opens an async iterable, or a `ReadableStream`, which is not async iterable in WebKit. */
-export function asyncIteratorOf(source: Partial<AsyncIterable<unknown>>): AsyncIterator<unknown> {
-  const open = source[Symbol.asyncIterator];
-  if (open) return iteratorFrom(open.call(source));
+/**
+ * Opens an async iterable or a `ReadableStream`. A stream has no iterator in WebKit, and elsewhere its iterator cannot
+ * cancel it during a pending read, so it is read with a reader.
+ */
+export function asyncIteratorOf(source: object): AsyncIterator<unknown> {
+  if (!('getReader' in source)) return iteratorFrom((source as AsyncIterable<unknown>)[Symbol.asyncIterator]());
   const reader = (source as ReadableStream).getReader();
   return {
     next: () => reader.read() as Promise<IteratorResult<unknown>>,

@@ -9,7 +9,8 @@ let cancelledStreams = 0;
 function counter(): ReadableStream<number> {
   let next = 0;
   return new ReadableStream({
-    pull: (controller) => controller.enqueue(next++),
+    // After three chunks it stays silent, so it is cancelled during a pending read.
+    pull: (controller) => (next < 3 ? controller.enqueue(next++) : undefined),
     cancel: () => void cancelledStreams++,
   });
 }
