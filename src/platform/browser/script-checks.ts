@@ -1,10 +1,11 @@
-// Development only. A page cannot tell a worker that will never answer from one that is still downloading, or that
-// awaits something first. So it reads the script, and fails the worker only if the source proves a mistake.
+// A page cannot tell a worker that will never answer from one that is still downloading, or that awaits something
+// first. So during development it reads the script, and fails the worker only if the source proves a mistake.
+import { DEVELOPMENT } from '#development';
 import { clearTimeout, setTimeout } from '../../base/interop/real-timers.js';
 import { warnOnce } from './console-warnings.js';
 import { FACTORY_FORM } from './worker-forms.js';
 
-declare const location: { readonly href: string };
+declare const location: { readonly href: string; readonly host: string };
 
 /** Most workers answer sooner, and their scripts are never read. */
 const INSPECT_AFTER_MS = 500;
@@ -17,6 +18,13 @@ const STATIC_IMPORT = /\b(?:import|from)\s*["']((?:\.{0,2}\/|https?:|blob:|data:
 const MAY_EXPOSE = /expose\(\) called|\bimport\s*\(|\bimportScripts\b/;
 
 const scriptUrls = /* @__PURE__ */ new WeakMap<object, string>();
+
+/**
+ * Some bundlers do not set the `development` condition, so a local server also counts as development. A deployed page
+ * is never checked, because on a slow network it would download each script twice.
+ */
+export const shouldCheckScripts = (): boolean =>
+  DEVELOPMENT || (typeof location === 'object' && /^(localhost|127\.0\.0\.1|\[::1\]):/.test(location.host));
 
 /** Calls a function that creates a worker, and records the URL of its script, which a `Worker` does not reveal. */
 export function recordScriptUrl<W>(create: () => W): W {
@@ -51,7 +59,7 @@ export async function findMistake(
 ): Promise<string | undefined> {
   const url = scriptUrls.get(worker);
   try {
-    if (url && isBareUrl && isServedByVite(url, await read(url, signal)))
+    if (DEVELOPMENT && url && isBareUrl && isServedByVite(url, await read(url, signal)))
       return `vite build would not bundle a worker that is given as a URL. Use rearguard/plugin, or pass ${FACTORY_FORM}`;
     await delay(INSPECT_AFTER_MS, signal);
     if (url && !(await mayExpose(new URL(url, location.href).href, signal)))
@@ -59,11 +67,13 @@ export async function findMistake(
   } catch {
     // A script that cannot be read proves nothing.
   }
-  await delay(WARN_AFTER_MS, signal);
-  warnOnce(
-    'REARGUARD_SILENT_WORKER',
-    () => `${url ?? 'A worker'} has not called exposeSolver yet. Unless it is still loading, write ${SCRIPT_FORM}`,
-  );
+  if (DEVELOPMENT) {
+    await delay(WARN_AFTER_MS, signal);
+    warnOnce(
+      'REARGUARD_SILENT_WORKER',
+      () => `${url ?? 'A worker'} has not called exposeSolver yet. Unless it is still loading, write ${SCRIPT_FORM}`,
+    );
+  }
   return undefined;
 }
 

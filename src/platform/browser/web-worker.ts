@@ -1,4 +1,3 @@
-import { DEVELOPMENT } from '#development';
 import type { LeaseId } from '../../base/contract/task.js';
 import { clearInterval, queueMicrotask, setInterval } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
@@ -7,7 +6,7 @@ import { decodeError } from '../../base/wire/decode-error.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { noticeOf, POOL_HELLO } from '../thread-notices.js';
 import { postMessage } from './post-message.js';
-import { findMistake, recordScriptUrl } from './script-checks.js';
+import { findMistake, recordScriptUrl, shouldCheckScripts } from './script-checks.js';
 import { FACTORY_FORM } from './worker-forms.js';
 
 interface WorkerEvent {
@@ -40,7 +39,8 @@ const usedWorkers = /* @__PURE__ */ new WeakSet<WebWorker>();
  * `terminate` here, and `close` inside the worker.
  */
 export function startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
-  const worker = DEVELOPMENT ? recordScriptUrl(() => createWorker(source, options)) : createWorker(source, options);
+  const isChecked = shouldCheckScripts();
+  const worker = isChecked ? recordScriptUrl(() => createWorker(source, options)) : createWorker(source, options);
   // The application may keep the worker, so all listeners are removed at the end.
   const listeners = new AbortController();
   const { signal } = listeners;
@@ -65,7 +65,7 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     events.error(new Error(message));
     worker.terminate();
   };
-  if (DEVELOPMENT) {
+  if (isChecked) {
     void findMistake(worker, source.kind === 'url', loading.signal).then((mistake) => {
       if (mistake && !loading.signal.aborted) fail(mistake);
     });

@@ -1,0 +1,1 @@
+export default (task: number): number => 2 * task;
