@@ -61,6 +61,14 @@ const REPORT_PAGE = {
 /** The files that require threads.js must remain CommonJS. They are copied beside the ES modules that import them. */
 const REQUIRE_THREADS = /^\.\/require-threads\//;
 
+/** Inlining a constant leaves `import "./module.js"` behind. esbuild warns about that, because the package has no side effects. */
+const WITHOUT_BARE_IMPORTS = {
+  name: 'without-bare-imports',
+  generateBundle(_options, bundle) {
+    for (const chunk of Object.values(bundle)) chunk.code = chunk.code.replace(/^import "\..*\n/gm, '');
+  },
+};
+
 /** Pages and their workers. Each module stays a file, because bundlers drop unused files far more reliably than unused code. */
 const browserBuild = (dir, development) => ({
   ...COMMON,
@@ -69,6 +77,7 @@ const browserBuild = (dir, development) => ({
   tsconfig: 'scripts/bundling/tsconfig.browser.json',
   plugins: [
     { name: 'development', resolveId: { filter: { id: /^#development$/ }, handler: () => resolve(development) } },
+    WITHOUT_BARE_IMPORTS,
   ],
   external: [...PACKAGES, '#opentelemetry'],
   output: { ...READABLE, dir, preserveModules: true, paths: { '#opentelemetry': '@opentelemetry/api' } },
