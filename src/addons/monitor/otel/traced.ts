@@ -2,6 +2,7 @@ import type { Context } from '@opentelemetry/api';
 import { isObservable, Observable } from 'rxjs';
 import { context, propagation, ROOT_CONTEXT } from '#opentelemetry';
 import type { Solve, Solved, TaskContext } from '../../../base/contract/solver.js';
+import { asyncIteratorOf, isAsyncIterable } from '../../../base/interop/iterator-protocol.js';
 
 /**
  * Runs a solver in the trace of the code that gave the task: spans that the solver creates are children of the task's
@@ -38,8 +39,8 @@ function bound<R>(active: Context, result: Solved<R>): Solved<R> {
     );
   }
   const given = Object(result) as Partial<Iterator<R> & Iterable<R> & AsyncIterable<R>>;
-  if (typeof given[Symbol.asyncIterator] === 'function') {
-    return { [Symbol.asyncIterator]: () => steps(active, (given as AsyncIterable<R>)[Symbol.asyncIterator]()) };
+  if (isAsyncIterable(given)) {
+    return { [Symbol.asyncIterator]: () => steps(active, asyncIteratorOf(given) as AsyncIterator<R>) };
   }
   if (typeof given.next === 'function' && typeof given[Symbol.iterator] === 'function') {
     const iterator = steps(active, (given as Iterable<R>)[Symbol.iterator]());
