@@ -9,8 +9,7 @@ import { NO_KEY } from '../base/task-marks.js';
 import { encodeError } from '../base/wire/encode-error.js';
 import type { DispatchState } from './dispatch-state.js';
 import { taskError } from './task-errors.js';
-import type { ParkReason, TaskStream } from './task-stream.js';
-import { releasePayload } from './task-stream.js';
+import { type ParkReason, releasePayload, type TaskStream } from './task-stream.js';
 import type { CallSettings } from './types.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 

@@ -191,15 +191,10 @@ export class Stream implements SinkEvents, Stage, Supplier {
     // The dispatcher would close the source too, but only after the requests that it has already planned.
     this.source.close();
     this.stopController?.abort();
-    this.outlet?.fail();
-    this.whenOpen(() => {
-      this.endInput();
-      this.pool.dispatcher.cancel(this.id, reason);
-      // A call of `processResult` or `onOutcome` may never return, or may itself wait for the end of the stream.
-      this.limitPhase('finishing', () => {
-        this.mute(reason);
-        this.sink.stopWaiting?.(reason);
-      });
+    // Flushing the result buffer frees capacity. In a round of its own, that would start more of the queued tasks.
+    this.pool.dispatcher.transaction(() => {
+      this.outlet?.fail();
+      this.whenOpen(() => this.cancelTasks(reason));
     });
   }
 
@@ -454,6 +449,16 @@ export class Stream implements SinkEvents, Stage, Supplier {
     // A loop may be awaiting `close()` instead of reading, so its remaining tasks must not wait for result capacity.
     this.pool.dispatcher.drain(this.id, this.destination.wanted === 'pulled values');
     this.stopController?.abort();
+  }
+
+  private cancelTasks(reason: unknown): void {
+    this.endInput();
+    this.pool.dispatcher.cancel(this.id, reason);
+    // A call of `processResult` or `onOutcome` may never return, or may itself wait for the end of the stream.
+    this.limitPhase('finishing', () => {
+      this.mute(reason);
+      this.sink.stopWaiting?.(reason);
+    });
   }
 
   private endInput(): void {

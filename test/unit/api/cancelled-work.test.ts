@@ -1,6 +1,6 @@
-import { type OpenPoolOptions, openPool, type Pool } from 'rearguard';
+import { mapAsync, type OpenPoolOptions, openPool, type Pool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { firstValueFrom, lastValueFrom, switchMap, take, timer } from 'rxjs';
+import { firstValueFrom, lastValueFrom, noop, switchMap, take, timer } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { latest, until } from '../../support/mission.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
@@ -109,3 +109,25 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
       expect(latest(pool.status$).lostWorkers).toBe(0);
     }));
 });
+
+test.each(['unsubscribing', 'aborting'])('%s starts no queued task of a paused stream', (how) =>
+  inVirtualTime(async () => {
+    let started = 0;
+    const pool = openPool(
+      inlineWorker((_task: number) => ++started),
+      { size: 1 },
+    );
+    const controller = new AbortController();
+    const subscription = pool
+      .solve(Array(100).fill(0), { resultCapacity: 4, signal: controller.signal })
+      .pipe(mapAsync(() => wait(10 * CANCEL_AT)))
+      .subscribe({ error: noop });
+    await wait(CANCEL_AT);
+    const before = started;
+    if (how === 'aborting') controller.abort();
+    else subscription.unsubscribe();
+    await wait(20 * CANCEL_AT);
+    await pool.close();
+    expect(started).toBe(before);
+  }),
+);
