@@ -1,7 +1,4 @@
-import { DEVELOPMENT } from '#development';
 import { describeValue } from '../errors/describe-value.js';
-
-const describe = (value: unknown): string => (DEVELOPMENT ? describeValue(value) : typeof value);
 
 /**
  * Checks what `next()` of an iterator returned, as `for … of` does.
@@ -10,7 +7,9 @@ const describe = (value: unknown): string => (DEVELOPMENT ? describeValue(value)
  */
 export function stepOf<T>(returned: IteratorResult<T>): IteratorResult<T> {
   if ((typeof returned === 'object' && returned !== null) || typeof returned === 'function') return returned;
-  throw new TypeError(`next() of an iterator must return an object { done, value }: it returned ${describe(returned)}`);
+  throw new TypeError(
+    `next() of an iterator must return an object { done, value }: it returned ${describeValue(returned)}`,
+  );
 }
 
 /** Like `stepOf`, and reads the step: errors of its getters are thrown here. */
@@ -25,8 +24,10 @@ export function readStep<T>(returned: IteratorResult<T>): IteratorResult<T> {
  * @throws TypeError: it has no `next` method
  */
 export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
-  if (!DEVELOPMENT || typeof (returned as Partial<I> | null | undefined)?.next === 'function') return returned;
-  throw new TypeError(`an iterable must return an iterator, with a next method: it returned ${describe(returned)}`);
+  if (typeof (returned as Partial<I> | null | undefined)?.next === 'function') return returned;
+  throw new TypeError(
+    `an iterable must return an iterator, with a next method: it returned ${describeValue(returned)}`,
+  );
 }
 
 /** Whether `asyncIteratorOf` can read an object. */

@@ -15,6 +15,8 @@ export interface ThreadsJsWorker {
   post(message: object): void;
   /** Ends it, because an Observable does not stop. */
   end(): void;
+  /** Releases the objects that came with a value of a cancelled call. */
+  discard?(moved: TransferList | undefined): void;
 }
 
 /** The functions of such a worker. */
@@ -68,7 +70,8 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
     if (!call.observer) cancel();
   };
 
-  const drop = (uid: number): void => {
+  const drop = (uid: number, moved: TransferList | undefined): void => {
+    worker.discard?.(moved);
     if (runaway.uid !== uid) runaway = { uid, since: Date.now() };
     else if (Date.now() - runaway.since > RUNAWAY_MS) worker.end();
   };
@@ -82,7 +85,7 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
         return false;
       const call = calls.get(uid);
       const value = moved?.length ? withTransfer(payload, moved) : payload;
-      if (!call) drop(uid);
+      if (!call) drop(uid, moved);
       else if (type === 'running') resultType === 'observable' && observe(uid, call);
       else if (!call.observer) {
         calls.delete(uid);

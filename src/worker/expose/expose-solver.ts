@@ -52,10 +52,8 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  */
 export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}): SolverModule<T, R> {
-  if (DEVELOPMENT) {
-    requireFunction('exposeSolver', solve);
-    checkHooks(hooks);
-  }
+  requireFunction('exposeSolver', solve);
+  checkHooks(hooks);
   const module: SolverModule<T, R> = { solve, hooks };
   exposeModule(module as SolverModule<unknown, unknown>, exposeSolver);
   return module;

@@ -1,4 +1,3 @@
-import { DEVELOPMENT } from '#development';
 import { isObservableLike } from '../../base/interop/foreign-observable.js';
 import { isAsyncIterable } from '../../base/interop/iterator-protocol.js';
 import type { RunningTask } from '../task-context.js';
@@ -49,18 +48,12 @@ export function createEmitter(task: RunningTask, source: object, kind: SourceKin
 function assertCanStream(task: RunningTask, source: Source, kind: SourceKind): void {
   if (task.cancellation) throw task.cancellation.reason;
   // A duplex stream, such as a socket or an image of `sharp`, ends when its writer ends it, not with the task.
-  if (
-    DEVELOPMENT &&
-    kind === 'async iterable' &&
-    typeof source.write === 'function' &&
-    typeof source.pipe === 'function'
-  ) {
+  if (kind === 'async iterable' && typeof source.write === 'function' && typeof source.pipe === 'function') {
     throw new TypeError(
       `the solver returned ${describe(source)}, a stream that is written to as well: return what comes out of it, as one value, or from a generator that reads it`,
     );
   }
   if (task.frame.credit === 0) {
-    if (!DEVELOPMENT) throw new TypeError('the solver returned several results: use solve() or iterate()');
     throw new TypeError(
       `the solver returned ${describe(source)}, which gives several results, and run() and outcomes() take one a task: use solve() or iterate(), or return what is in it. A stream with a journal and payload or onOutcome, or with onOutcome and no processResult, takes one as well`,
     );

@@ -1,4 +1,4 @@
-import { createFrameReader } from '#codec';
+import { createFrameReader, discard } from '#codec';
 import { afterPendingEvents, now, warnOnce } from '#platform';
 import type { LeaseId } from '../../../base/contract/task.js';
 import type { TransferList } from '../../../base/contract/transfer-list.js';
@@ -31,7 +31,7 @@ export function openBridge(
   receive: (frame: unknown) => void,
   end: () => void,
 ): Bridge {
-  const calls = threadsJsCalls(init, { post: (message) => thread.post(message, movable(message)), end });
+  const calls = threadsJsCalls(init, { post: (message) => thread.post(message, movable(message)), end, discard });
   const { terminate } = thread;
   const readFrame = createFrameReader();
   let runtime: SolverRuntime | undefined;

@@ -1,0 +1,17 @@
+import { openPool } from 'rearguard';
+
+const poolOf = (name) => openPool(() => new Worker(`/${name}.worker.js`, { type: 'module' }), { size: 1 });
+
+export const solve = (worker, task) => poolOf(worker).map([task]);
+
+export async function closedAfterCancellation() {
+  const closed = new Set();
+  ImageBitmap.prototype.close = function () {
+    closed.add(this);
+  };
+  const pool = poolOf('bitmaps');
+  // A call takes one result, so it cancels the Observable before any of its values arrives.
+  await pool.call.emit(3).catch(() => {});
+  await pool.call.ping(0);
+  return closed.size;
+}
