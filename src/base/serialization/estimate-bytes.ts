@@ -1,4 +1,4 @@
-import { binaryBytes, isObject, primitiveBytes, WORD } from './binary-bytes.js';
+import { binaryBytes, isObject, primitiveBytes, WORD } from './byte-size.js';
 import { ownValue } from './clone-fault.js';
 
 /** By default, tasks up to this size are pulled as far ahead as `queueCapacity` allows. */

@@ -1,6 +1,6 @@
 import { DEVELOPMENT } from '#development';
 import type { TransferList } from '../contract/transfer-list.js';
-import { binaryBytes, isObject } from './binary-bytes.js';
+import { binaryBytes, isObject } from './byte-size.js';
 import {
   below,
   type CloneFault,

@@ -3,7 +3,7 @@
 import { DEVELOPMENT } from '#development';
 import type { TransferList } from '../contract/transfer-list.js';
 import type { Wrapped } from '../interop/moved-value.js';
-import { binaryBytes } from './binary-bytes.js';
+import { binaryBytes } from './byte-size.js';
 import { type CloneRoot, lossError, refusalOf, cloneError as withPath } from './clone-error.js';
 import { findCloneLoss } from './find-clone-loss.js';
 import { mediaIn, membersOf, scan, substitute } from './object-graph.js';

@@ -2,11 +2,11 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import { findBrowser, withoutBrowser } from '../../../support/browsers.mjs';
+import { freePorts } from '../../../support/nats/nats-server.mjs';
 import type { Tab } from './engine.js';
 
 const TIMEOUT_MS = 180_000;
@@ -24,7 +24,7 @@ const RECORD_LOGS = `
 
 /** Opens a URL in a new instance of WebKit. A driver supports only one session, so each tab has its own. */
 export async function openWebKitTab(url: string): Promise<Tab> {
-  const port = await freePort();
+  const [port] = (await freePorts(1)) as [number];
   // Safari enables SharedArrayBuffer in cross-origin isolated pages. WebKitGTK has only a switch for all pages.
   const { headers } = await fetch(url, { method: 'HEAD' });
   const driver = startDriver(port, { JSC_useSharedArrayBuffer: String(headers.has('Cross-Origin-Embedder-Policy')) });
@@ -90,12 +90,4 @@ async function post<Value>(url: string, body: object): Promise<Value> {
   const { value } = await response.json();
   if (!response.ok) throw new Error(`WebKit: ${value.error}: ${value.message}`);
   return value;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
 }
