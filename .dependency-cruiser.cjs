@@ -55,13 +55,8 @@ module.exports = {
     forbid('extension-only-for-addons', outside(folders('addons')), { path: EXTENSION }),
     forbid(
       'independent-addons',
-      { path: '^src/addons/([^/]+)/', pathNot: folders('addons/(command|nats)') },
+      { path: '^src/addons/([^/]+)/', pathNot: folders('addons/command') },
       { path: folders('addons'), pathNot: '^src/addons/$1/' },
-    ),
-    forbid(
-      'nats-imports',
-      { path: folders('addons/nats') },
-      { path: folders('addons'), pathNot: folders('addons/(nats|journal)') },
     ),
     forbid('nats-is-optional', outside('^src/nats\\.ts$', folders('addons/(nats|command)')), {
       path: [folders('addons/nats'), '@nats-io/'],

@@ -17,7 +17,6 @@ export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';
 export type { CheckedSolveOptions } from './options/check-options.js';
 export type {
-  JournaledResults,
   JournalSession,
   MakeSink,
   StreamDefinition,

@@ -163,9 +163,7 @@ function kindOfObject(given: object): SchedulerKind | undefined {
   if (has(given, ADAPTER)) return 'adapted';
   if (has(given, 'getReader')) return 'readable stream';
   if (has(given, Symbol.asyncIterator))
-    return has(given, 'pipe') && has(given, 'destroy') && !has(given, 'handOverTicket')
-      ? 'node readable'
-      : 'async iterable';
+    return has(given, 'pipe') && has(given, 'destroy') ? 'node readable' : 'async iterable';
   return has(given, Symbol.iterator) ? 'iterable' : undefined;
 }
 

@@ -1,7 +1,5 @@
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PassThrough, Readable, Transform, Writable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import { setImmediate as turn } from 'node:timers/promises';
 import { mapAsync, openPool, type Pool, pullFrom, type SolveOptions } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
@@ -48,29 +46,12 @@ async function each<V>(values: AsyncIterable<V>, save: (value: V) => Promise<unk
 const transformed = (pool: Pool<number, number>, options: Options) =>
   (ReadableStream.from(TASKS) as ReadableStream<number>).pipeThrough(pool.transform(options));
 
-const piped = (pool: Pool<number, number>, options: Options, ...rest: unknown[]) =>
-  pipeline([Readable.from(TASKS), pool.transform(options), ...rest] as never);
-
-const writable = (save: Save) =>
-  new Writable({ objectMode: true, write: (result, _, done) => void save(result).then(() => done(), done) });
-
-const webWritable = (save: Save) =>
-  new WritableStream<number>({ write: async (result) => void (await save(result)) }, { highWaterMark: 16 });
-
 /** Each saves one result at a time, in the order in which they come. */
 const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: Save) => Promise<unknown>> = {
   iterate: (pool, options, save) => each(pool.iterate(TASKS, options), save),
   'a loop over solve': (pool, options, save) => each(pool.solve(TASKS, options), save),
   'a loop over a pipe': (pool, options, save) => each(pullFrom(pool.solve(TASKS, options).pipe(map(Number))), save),
   'a loop over transform': (pool, options, save) => each(transformed(pool, options), save),
-  'transform and pipeTo': (pool, options, save) => transformed(pool, options).pipeTo(webWritable(save)),
-  'a pipeline that ends in a function': (pool, options, save) =>
-    piped(pool, options, (results: AsyncIterable<number>) => each(results, save)),
-  'a pipeline that ends in a generator': (pool, options, save) =>
-    piped(pool, options, async function* (results: AsyncIterable<number>) {
-      for await (const result of results) await save(result);
-      yield* [];
-    }),
   mapAsync: (pool, options, save) => end(pool.solve(TASKS, options).pipe(mapAsync(save))),
   'mapAsync twice': (pool, options, save) =>
     end(pool.solve(TASKS, options).pipe(mapAsync(Number, { concurrency: 4, ordered: true }), mapAsync(save))),
@@ -117,150 +98,6 @@ describe.each(Object.entries(WAYS))('with %s', (_, consume) => {
     expect(sorted(await next())).toEqual(TASKS.slice(bad));
     await pool.close();
   });
-});
-
-const mapped = (change: (value: never) => unknown) =>
-  new Transform({ objectMode: true, transform: (value, _, done) => done(null, change(value as never)) });
-
-const saveAll = (save: Save) => (results: unknown) => each(Readable.from(results as number[]), save);
-
-function inBatches() {
-  const batch: number[] = [];
-  return new Transform({
-    objectMode: true,
-    transform: (result, _, done) => done(null, batch.push(result) === 7 ? batch.splice(0) : undefined),
-    flush: (done) => done(null, batch),
-  });
-}
-
-/** Each result is in the second of two chunks. */
-const doubled = () =>
-  new TransformStream<number, number>({
-    transform(result, controller) {
-      controller.enqueue(-1);
-      controller.enqueue(result);
-    },
-  });
-
-const skipping = (save: Save) => async (result: number) => result < 0 || save(result);
-
-/** Streams with buffers. More results may come again than were not saved. */
-const CHAINS: typeof WAYS = {
-  'a Writable': (pool, options, save) => piped(pool, options, writable(save)),
-  'a Writable behind iterate': (pool, options, save) => pipeline(pool.iterate(TASKS, options), writable(save)),
-  'a Writable of bytes, with empty results': (pool, options, save) =>
-    piped(
-      pool,
-      { ...options, processResult: (result: number) => (result % 4 === 3 ? String.fromCharCode(result) : '') } as never,
-      new Writable({
-        write(bytes, _, done) {
-          const results = bytes.length > 0 ? TASKS.slice(bytes[0] - 3, bytes[0] + 1) : [];
-          saveAll(save)(results).then(() => done(), done);
-        },
-      }),
-    ),
-  writev: (pool, options, save) =>
-    piped(
-      pool,
-      options,
-      new Writable({
-        objectMode: true,
-        writev: (chunks, done) => void saveAll(save)(chunks.map(({ chunk }) => chunk)).then(() => done(), done),
-      }),
-    ),
-  'lines of bytes': (pool, options, save) =>
-    piped(
-      pool,
-      options,
-      mapped((result) => `${result}\n`),
-      new PassThrough(),
-      new Writable({ write: (line, _, done) => void save(Number(line)).then(() => done(), done) }),
-    ),
-  'a Transform that makes batches': (pool, options, save) => piped(pool, options, inBatches(), writable(saveAll(save))),
-  'a TransformStream and pipeTo': (pool, options, save) =>
-    transformed(pool, options)
-      .pipeThrough(doubled())
-      .pipeTo(webWritable(skipping(save))),
-  'two TransformStreams with queues': (pool, options, save) =>
-    transformed(pool, options)
-      .pipeThrough(new TransformStream({}, { highWaterMark: 8 }, { highWaterMark: 8 }))
-      .pipeThrough(doubled())
-      .pipeTo(webWritable(skipping(save))),
-  'a TransformStream and a loop': (pool, options, save) =>
-    each(transformed(pool, options).pipeThrough(doubled()), skipping(save)),
-};
-
-it.each(Object.entries(CHAINS))('through %s, no result is lost, and none is left at the end', async (_, consume) => {
-  const { pool, path, options, next } = job(undefined, { ordered: true });
-  const saved = new Set<number>();
-  const run = async (bad?: number) => {
-    try {
-      await consume(pool, options, async (result) => {
-        if ((await turn(result)) === bad) throw new Error('no room');
-        saved.add(result);
-      });
-    } finally {
-      await waitUntil(() => !existsSync(`${path}.lock`));
-    }
-  };
-  for (const bad of [3, 20, 39]) await expect(run(bad)).rejects.toThrow('no room');
-  await consume(pool, options, async (result) => saved.add(await turn(result)));
-  expect([sorted([...saved]), existsSync(`${path}.lock`), await next()]).toEqual([TASKS, false, []]);
-  await pool.close();
-});
-
-it('a kill repeats no more than the buffer of a Writable holds', async () => {
-  const { pool, options, allStored, afterKill } = job(undefined, { ordered: true });
-  let left: number[] = [];
-  const save: Save = async (result) => {
-    if (result === 0) await allStored();
-    if (result === 16) left = await afterKill(16);
-  };
-  await piped(pool, options, writable(save));
-  expect(left).toEqual(TASKS.slice(16));
-  await pool.close();
-});
-
-it('a destination that is not ended has taken the results when its buffer is empty', async () => {
-  const { pool, path, options, next } = job();
-  const saved: number[] = [];
-  const destination = writable(async (result) => saved.push(await turn(result)));
-  await pipeline(Readable.from(TASKS), pool.transform(options) as never, destination, { end: false });
-  await waitUntil(() => !existsSync(`${path}.lock`));
-  expect([saved.length, await next()]).toEqual([TASKS.length, []]);
-  await pool.close();
-});
-
-it('a finished job delivers nothing more if the readable side of a TransformStream is read by itself', async () => {
-  const { pool, path, options, next } = job();
-  const middle = doubled();
-  transformed(pool, options).pipeThrough(middle);
-  await each(middle.readable, turn);
-  await waitUntil(() => !existsSync(`${path}.lock`));
-  expect(await next()).toEqual([]);
-  await pool.close();
-});
-
-it('a TransformStream that stops early takes nothing that it has not passed on', async () => {
-  const { pool, path, options, next } = job(undefined, { ordered: true });
-  const firstFive = new TransformStream<number, number>({
-    transform: (result, controller) => (result < 5 ? controller.enqueue(result) : controller.terminate()),
-  });
-  await each(transformed(pool, options).pipeThrough(firstFive), turn);
-  await waitUntil(() => !existsSync(`${path}.lock`));
-  expect(await next()).toEqual(expect.arrayContaining(TASKS.slice(5)));
-  await pool.close();
-});
-
-it.each([
-  ['a failed task', (task: number) => (task === 5 ? Promise.reject(new Error('bad')) : `${task}`), 'bad'],
-  ['a result that is null', (task: number) => (task === 5 ? null : `${task}`), 'a result is null'],
-  ['a result that the destination refuses', (task: number) => (task === 5 ? task : `${task}`), '"chunk" argument'],
-])('%s ends a pipeline with its error', async (_, solve, message) => {
-  const { pool, path, options } = job(solve as never);
-  await expect(piped(pool, options, new PassThrough().resume())).rejects.toThrow(message);
-  await waitUntil(() => !existsSync(`${path}.lock`));
-  await pool.close();
 });
 
 it('calls of mapAsync that end out of turn count each by itself', async () => {

@@ -1,7 +1,5 @@
 // One run of a job that is killed. The variable CRASH_JOB has the job as JSON.
 import { openSync, readFileSync, writeSync } from 'node:fs';
-import { PassThrough, Readable, Writable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { mapAsync, openPool, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
 import { fileJournal } from '../../../dist/node/journal.js';
@@ -49,26 +47,10 @@ async function saveAll(results) {
 
 const transformed = (pool) => ReadableStream.from(scheduler).pipeThrough(pool.transform(options));
 
-/** With the default `highWaterMark`, so that results wait in its buffer. */
-const slowWritable = () =>
-  new Writable({ objectMode: true, write: (result, _, done) => void save(result).then(() => done(), done) });
-
 const CONSUMERS = {
   subscribe: () => mission().forEach((result) => void writeSync(taken, `${nameIn(result, job)}\n`)),
   iterate: () => withPool((pool) => saveAll(pool.iterate(scheduler, options))),
   transform: () => withPool((pool) => saveAll(transformed(pool))),
-  pipeline: () => withPool((pool) => pipeline(Readable.from(scheduler), pool.transform(options), slowWritable())),
-  chain: () =>
-    withPool((pool) =>
-      pipeline(
-        Readable.from(scheduler),
-        pool.transform(options),
-        new PassThrough({ objectMode: true }),
-        slowWritable(),
-      ),
-    ),
-  pipeTo: () =>
-    withPool((pool) => transformed(pool).pipeTo(new WritableStream({ write: save }, { highWaterMark: 16 }))),
   mapAsync: () =>
     (job.byId ? pullFrom(scheduler).pipe(solveWith(worker, { ...crew, ...options })) : mission())
       .pipe(mapAsync(save, { concurrency: job.saves }))

@@ -14,7 +14,7 @@ const CHANGES = {
   subscribe: () => ({}),
   iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
   transform: (random) => ({
-    consumer: pick(random, 'pipeline', 'chain', 'transform', 'pipeTo'),
+    consumer: 'transform',
     byId: true,
     ...perhapsShort(random),
   }),

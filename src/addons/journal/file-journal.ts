@@ -2,7 +2,6 @@ import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
 import type { CheckedSolveOptions, StreamDefinition, StreamJournal } from '../../pool/extension.js';
-import { withPipes } from './delivery/result-duplex.js';
 import { inTurns } from './in-turns.js';
 import { JournalError } from './journal-error.js';
 import { DISK, type Disk, JournalFile } from './journal-file.js';
@@ -148,7 +147,6 @@ export function journalOn(
       checkStream(stream);
       return () => new JournalRun(stream, settings);
     },
-    withPipes,
     compact: () => compact(settings),
   };
 }

@@ -1,5 +1,4 @@
 import { Claim } from '../../base/interop/claim.js';
-import { warnOfHiddenStream } from './delivery/hidden-stream.js';
 
 /** A result or an error on its way to the consumer, with the place of its outcome in the journal. */
 export class Receipt {
@@ -41,7 +40,6 @@ export class TakenOutcomes {
   readonly passing: () => void;
   /** Number of results that the consumer is at work on. */
   private claims = 0;
-  private released = 0;
   /** The outcomes from here on are being delivered at this moment, and nearly always taken at once and in order. */
   expected = 0;
   private end = 0;
@@ -77,7 +75,6 @@ export class TakenOutcomes {
   claim(outcome: number | SeveralResults): Claim {
     this.claims++;
     return new Claim((isDone) => {
-      if (this.released++ === 0) warnOfHiddenStream();
       this.claims--;
       if (isDone) this.take(outcome);
       this.changed();

@@ -4,7 +4,6 @@ import { describeValue } from '../../base/errors/describe-value.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { keptBytes } from '../../base/serialization/serializer.js';
 import { SOURCE, type StreamDefinition } from '../../pool/extension.js';
-import { withPipes } from '../journal/delivery/result-duplex.js';
 import { ConnectionError } from './nats-errors.js';
 import { QueueLink, unlessAborted } from './queue-link.js';
 import { checkAdd, checkConsume, checkQueue, checkTasks } from './queue-options.js';
@@ -28,7 +27,7 @@ const MOST_BYTES_UNDER_WAY = 2 ** 19;
  * pool$        --A-----------(C|)
  * ```
  *
- * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged when you are done with its result: when `processResult` and each `mapAsync` are through, a `for await` asks for the next, or a stream that `iterate` is piped to has written it. A plain subscriber takes it at once, and so does a `journal`. A task that fails for good, cannot be decoded or kills each consumer becomes a dead letter.
+ * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged when you are done with its result: when `processResult` and each `mapAsync` are through, or a `for await` asks for the next. A plain subscriber takes it at once, and so does a `journal`. A task that fails for good, cannot be decoded or kills each consumer becomes a dead letter.
  * The queue is a JetStream work queue with a pull consumer. Both are created if they are missing.
  *
  * **Backpressure** A consumer fetches a task for each free slot. Of short tasks it fetches ahead about as many as it finishes in 0.2 s, up to `queueCapacity`. A task that waits for its `key` or a retry fills no slot, so more are fetched, up to the same limit. It keeps them for as long as they wait or run.
@@ -101,7 +100,7 @@ export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQu
         new QueueSource({ link, store, sources }, checked, sink, sourceOptions);
       const follow = (stream: StreamDefinition) => () => ticketedRun(stream, Delivery.ticket);
       return {
-        scheduler: Object.assign(() => refuseScheduler(), { [SOURCE]: Object.assign(open, { follow, withPipes }) }),
+        scheduler: Object.assign(() => refuseScheduler(), { [SOURCE]: Object.assign(open, { follow }) }),
         payload: (message: QueueMessage<T>) => message.data,
         onOutcome: Delivery.settle,
       };

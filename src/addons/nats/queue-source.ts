@@ -8,7 +8,6 @@ import { RearguardError } from '../../base/errors/error-classes.js';
 import { originalError } from '../../base/errors/original-error.js';
 import { isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
 import { Claim } from '../../base/interop/claim.js';
-import { warnOfHiddenStream } from '../journal/delivery/hidden-stream.js';
 import type { Clients, QueueLink } from './queue-link.js';
 import { FETCH_MS, idOf, type QueueStore } from './queue-store.js';
 import type { ConsumeOptions, QueueDeadLetter, QueueMessage } from './queue-types.js';
@@ -95,7 +94,6 @@ export class QueueSource implements Source {
   private releasing: Promise<void> | undefined;
   private isReleased = false;
   private credits = 0;
-  private takenCount = 0;
   /** Short tasks that were finished of late. It decays, so it is the rate times `AHEAD_MS`. */
   private recent = 0;
   private recentAt = 0;
@@ -184,7 +182,6 @@ export class QueueSource implements Source {
 
   private taken(held: Held, isDone: boolean): void {
     if (!this.untaken.delete(held)) return;
-    if (this.takenCount++ === 0) warnOfHiddenStream();
     if (isDone) this.release(held, 'ack');
     else void this.giveBack(held);
     this.leaveIfIdle();

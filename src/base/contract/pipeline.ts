@@ -97,10 +97,19 @@ export interface Receiver {
   carried?: Ticket | undefined;
 }
 
-/** Goes with a result of a journal from stage to stage. The result is taken when all its holders are done with it. */
+/** Why a consumer did not finish the value that it was working on. */
+export interface ConsumerFailure {
+  readonly error: unknown;
+}
+
+/** Accompanies a result from stage to stage. A journal or a queue acknowledges the result once all holders are done. */
 export interface Ticket {
-  /** Each holder calls this once: when it is done with the value, or when it drops it. */
-  release(isDone: boolean): void;
+  /**
+   * Each holder calls this once: when it is done with the value, or when it drops it.
+   *
+   * @param failure - set if the holder failed on this very value, as opposed to dropping it because the pipeline ended.
+   */
+  release(isDone: boolean, failure?: ConsumerFailure): void;
   /** Runs `emit`, which emits something that is made of the value. The stages that get it hold the ticket too. */
   passOn(outlet: Producer, emit: () => void): void;
 }

@@ -1,24 +1,26 @@
-import type { Producer, Ticket } from '../contract/pipeline.js';
+import type { ConsumerFailure, Producer, Ticket } from '../contract/pipeline.js';
 
 /** So many values may lie between two that arrive at a stage. More are not in a buffer but filtered out, and count as taken. */
-export const MOST_CARRIED = 100_000;
+const MOST_CARRIED = 100_000;
 
 /** A ticket that counts its holders. The idea is that of the event finalizers of Vector. */
 export class Claim implements Ticket {
   private holders = 1;
   private isDone = true;
-  private readonly settle: (isDone: boolean) => void;
+  private failure: ConsumerFailure | undefined;
+  private readonly settle: Ticket['release'];
   /** Set if it stands for several tickets. */
   private parts: Ticket[] | undefined;
 
-  /** The caller is its first holder. `settle` is called after the last one, and hears whether all were done. */
-  constructor(settle: (isDone: boolean) => void) {
+  /** The caller is its first holder. `settle` is called after the last one, with their combined verdict. */
+  constructor(settle: Ticket['release']) {
     this.settle = settle;
   }
 
-  release(isDone: boolean): void {
+  release(isDone: boolean, failure?: ConsumerFailure): void {
     this.isDone &&= isDone;
-    if (--this.holders === 0) this.settle(this.isDone);
+    this.failure ??= failure;
+    if (--this.holders === 0) this.settle(this.isDone, this.failure);
   }
 
   passOn(outlet: Producer, emit: () => void): void {
@@ -45,8 +47,8 @@ export class Claim implements Ticket {
   }
 
   private static of(parts: Ticket[]): Claim {
-    const claim = new Claim((isDone) => {
-      for (const part of parts) part.release(isDone);
+    const claim = new Claim((isDone, failure) => {
+      for (const part of parts) part.release(isDone, failure);
     });
     claim.parts = parts;
     return claim;

@@ -1,5 +1,6 @@
 import { type InteropObservable, type Observable, type OperatorFunction, type Subscriber, tap } from 'rxjs';
 import { captureContext } from '#platform';
+import type { ConsumerFailure } from '../../base/contract/pipeline.js';
 import type { OpenSource, Source } from '../../base/contract/source.js';
 import { dropHeld, Held } from '../../base/interop/held.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
@@ -128,7 +129,12 @@ function run<T, R>(
       source?.request(1);
       advance();
     };
-    const call = new PausableEmitter<R>(outlet, { next, error, complete }, inContext);
+    let failure: ConsumerFailure | undefined;
+    const fail = (thrown: unknown): void => {
+      failure = { error: thrown };
+      error(thrown);
+    };
+    const call = new PausableEmitter<R>(outlet, { next, error: fail, complete }, inContext);
     // Node makes the signal, which is costly, only when it is read.
     const aborter = new AbortController();
     const context = {
@@ -144,15 +150,15 @@ function run<T, R>(
       isSettled = true;
     };
     calls.set(call, () => {
-      ticket?.release(isEmitted);
+      ticket?.release(isEmitted, failure);
       // The result may still use the signal, as the body of a response does.
       if (!isSettled) aborter.abort();
     });
     if (!ordered || calls.size === 1) call.start();
     try {
-      call.open(resultsOf<R>(project(value as T, context), error, settled));
+      call.open(resultsOf<R>(project(value as T, context), fail, settled));
     } catch (thrown) {
-      error(thrown);
+      fail(thrown);
     }
   };
 

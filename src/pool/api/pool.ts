@@ -358,8 +358,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * Returns a pair of web streams: tasks are written to one, and results are read from the other. Use it with
    * `pipeThrough`, or give it to Node's `pipeline` as it is.
    *
-   * **Journal** With a `journal`, the pair is also a Node stream, and a result is taken when the streams that it is piped
-   * to have written it. A kill would lose what the buffer of `Duplex.fromWeb` holds.
+   * **Journal** A result counts as consumed when the next one is read, so a killed process loses the results that
+   * downstream streams have buffered. To avoid that, save results in `processResult` or in a `for await` loop.
    *
    * **Backpressure** A write is accepted when the pool would pull a task from a scheduler. Results that are not read
    * count against `resultCapacity`, as with `iterate`.

@@ -2,7 +2,6 @@ import { isObservable } from 'rxjs';
 import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource, Overflow, Source } from '../../base/contract/source.js';
 import type { StreamId } from '../../base/contract/task.js';
-import type { HoldingIterator } from '../../base/interop/held.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import { markTasks } from '../../base/task-marks.js';
@@ -38,26 +37,17 @@ export interface StreamJournal {
    * @throws OptionError: the journal does not support the stream.
    */
   follow(stream: StreamDefinition): () => JournalSession;
-  /** Wraps the iterator, or else the pair, so that it learns when the streams it is piped to have written a result. */
-  withPipes(results: JournaledResults, pair?: TransformStream): object;
 }
 
 /** Wraps the source and the sink of one run of a stream. */
 export interface JournalSession {
   /** Called before the source is opened. */
-  join(dispatcher: Dispatcher, stream: StreamId): void;
+  join?(dispatcher: Dispatcher, stream: StreamId): void;
   readonly open: OpenSource<unknown>;
   sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink;
 }
 
 export type MakeSink = (target: ResultConsumer, options: StreamOptions, events: SinkEvents) => ResultSink;
-
-/** The results of `iterate` or `transform`. */
-export interface JournaledResults extends AsyncIterableIterator<unknown>, HoldingIterator {
-  return(): Promise<IteratorResult<unknown, undefined>>;
-  /** Ends the iteration and delivers nothing more. Resolves once the scheduler is released. */
-  leave(reason: unknown): Promise<void>;
-}
 
 /** @throws OptionError: `scheduler` is not a scheduler, or the journal does not support the stream. */
 export function defineStream(

@@ -1,5 +1,5 @@
 import { BehaviorSubject, filter, firstValueFrom } from 'rxjs';
-import type { Ticket } from '../../base/contract/pipeline.js';
+import type { ConsumerFailure, Ticket } from '../../base/contract/pipeline.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
 import type { TimeSlicer } from '../../platform/platform-types.js';
 import type { PullingConsumer, ReadableBuffer } from '../../results/result-sink.js';
@@ -22,7 +22,7 @@ interface PendingRead<R> {
  * returned before it, and concurrent calls of `next()` are answered in order.
  *
  * A loop has finished with a result when it asks for the next. `return()` follows a `break` and a throw alike, so it
- * counts the current result as not consumed.
+ * reports that the consumer has failed on the current result.
  */
 export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingIterator {
   /** See `endsReads`. */
@@ -121,7 +121,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
     if (this.left) {
       this.ending = undefined;
       buffer?.clear();
-      for (const tickets of this.ticketsByLoop) release(tickets, false);
+      for (const tickets of this.ticketsByLoop) release(tickets, false, { error: this.left.reason });
     }
     while (reads.length > 0 && buffer && buffer.size > 0) {
       if (this.shouldYield?.()) return;
@@ -142,6 +142,6 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   }
 }
 
-function release(tickets: Ticket[], isDone: boolean): void {
-  while (tickets.length > 0) tickets.pop()?.release(isDone);
+function release(tickets: Ticket[], isDone: boolean, failure?: ConsumerFailure): void {
+  while (tickets.length > 0) tickets.pop()?.release(isDone, failure);
 }

@@ -8,7 +8,7 @@ import { interruptionWarning } from '../../quorum/early-end.js';
 import type { Consumer } from '../../results/result-sink.js';
 import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
 import type { PoolEngine } from '../pool-engine.js';
-import { defineStream, type StreamDefinition, type StreamJournal, type StreamOptions } from './definition.js';
+import { defineStream, type StreamDefinition, type StreamOptions } from './definition.js';
 import { PausableObservable } from './pausable-observable.js';
 import { ResultIterator } from './result-iterator.js';
 import type { Destination, Ending, Stream } from './stream.js';
@@ -53,7 +53,7 @@ export class ResultStreams {
 
   iterator<V>(scheduler: unknown, options: StreamOptions): AsyncIterableIterator<V> {
     const definition = defineStream(scheduler, options, this.poolOptions);
-    const results = new ResultIterator<V>(
+    return new ResultIterator<V>(
       (consumer, ended) =>
         this.open(definition, {
           wanted: 'pulled values',
@@ -64,7 +64,6 @@ export class ResultStreams {
         }),
       this.pool.parts.slicer,
     );
-    return (definition.journal?.withPipes(results) as typeof results | undefined) ?? results;
   }
 
   /**
@@ -101,9 +100,7 @@ export class ResultStreams {
       // Unread results stay in the result buffer, where they count against `resultCapacity`.
       { highWaterMark: 0 },
     );
-    const pair = { readable, writable: input.writable };
-    const journal = options.journal as StreamJournal | undefined;
-    return (journal?.withPipes(results, pair) as typeof pair | undefined) ?? pair;
+    return { readable, writable: input.writable };
   }
 
   private subscribe(

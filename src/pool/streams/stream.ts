@@ -150,7 +150,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
         this.reaching('releasing')
           .subscribe()
           .add(onAbort(signal, (reason) => this.abort(reason)));
-      this.journal?.join(pool.dispatcher, id);
+      this.journal?.join?.(pool.dispatcher, id);
       const open = sourceInContext((this.journal ?? definition).open, destination.inContext);
       this.source = open(this.input(reuse), { stage: this, ...pool.sourceOptions });
       if (this.cancellation) this.source.close();

@@ -1,5 +1,3 @@
-import { Writable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { mapAsync, OptionError, openPool, workerPool } from 'rearguard';
 import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
@@ -151,27 +149,6 @@ it.for([
   await pass(400);
   expect([rest.values.length, Math.max(...rest.values), warnings]).toEqual([55, 2, []]);
 });
-
-it.for(['iterate', 'solve'] as const)(
-  'leaves a task in the queue until a stream has written it, or warns: %s',
-  async (method) => {
-    const { queue } = await queueOf(numbers(60));
-    const pool = openPool(sleeper(1), { size: 2 });
-    ends.push(() => pool.close());
-    const { scheduler, ...options } = queue.consume({ untilEmpty: true });
-    const saved: number[] = [];
-    const disk = new Writable({
-      objectMode: true,
-      write: (n, _, done) => void setTimeout(() => done(saved.push(n) > 5 ? new Error('disk full') : null), 100),
-    });
-    await expect(after(4_000, pipeline(pool[method](scheduler, options), disk))).rejects.toThrow('disk full');
-    if (method === 'solve') return expect(warnings).toEqual([expect.stringContaining('pool.iterate')]);
-    expect(inQueue()).toEqual(expect.arrayContaining(numbers(60).filter((n) => !saved.slice(0, 5).includes(n))));
-    const rest = new Writable({ objectMode: true, write: (_, __, done) => void setTimeout(done, 10) });
-    await after(4_000, pipeline(pool.iterate(scheduler, options), rest));
-    expect([inQueue(), warnings]).toEqual([[], []]);
-  },
-);
 
 it.for(['take', 'mapAsync', 'terminate', 'close'])('gives back the results that are dropped: %s', async (how) => {
   const { queue } = await queueOf(numbers(60), { ackWait: 3_600_000 });
