@@ -1,6 +1,6 @@
-import { type BigIntStats, fstatSync, rmSync, statSync } from 'node:fs';
+import { type BigIntStats, fstatSync, lstatSync, readlinkSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { realPath } from '../../journal/real-path.js';
 import { UsageError } from '../command-line.js';
 import { STDIN } from './input-files.js';
 import { AppendedFile, type Note, type OutputFile, ReplayedFile } from './output-files.js';
@@ -58,7 +58,7 @@ function identityOf(file: string | number): string | undefined {
       typeof file === 'number'
         ? fstatSync(file, { bigint: true })
         : statSync(file, { bigint: true, throwIfNoEntry: false });
-    if (!stats) return `new ${realPath(file as string)}`;
+    if (!stats) return `new ${futurePath(file as string)}`;
     // Some file systems have no numbers for their files.
     if (stats.ino === 0n || !(stats.isFile() || stats.isFIFO())) return undefined;
     return `${stats.isFile() ? 'file' : 'pipe'} ${stats.dev} ${stats.ino}`;
@@ -66,6 +66,13 @@ function identityOf(file: string | number): string | undefined {
     // The one who opens it says what is wrong.
     return undefined;
   }
+}
+
+/** Returns where a missing file would be created. Its name may be a dangling symbolic link. */
+function futurePath(path: string): string {
+  const directory = realpathSync(dirname(path));
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
+  return isLink ? futurePath(resolve(directory, readlinkSync(path))) : join(directory, basename(path));
 }
 
 /** Whether there is a file with something in it. */

@@ -4,15 +4,14 @@ import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import { OptionError, PoolClosedError } from '../../../base/errors/error-classes.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
 import { drainOnSignals, type WorkerPool, workerPool } from '../../../pool/extension.js';
-import { journalOn } from '../../journal/file-journal.js';
-import { DISK } from '../../journal/journal-file.js';
+import { fileJournal } from '../../journal/file-journal.js';
 import { readJournal } from '../../journal/read-journal.js';
 import { UsageError } from '../command-line.js';
 import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
 import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
 import { jsonLine, plainLine } from './json-line.js';
-import { printingSink } from './printing-sink.js';
+import { printingJournal } from './printing-journal.js';
 import type { RunArguments } from './run-arguments.js';
 import { checkDistinct, hasContent, openResults, removeNotes } from './run-files.js';
 import { RunScreen } from './run-screen.js';
@@ -141,7 +140,7 @@ function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown
   }
   // The file of the results is checked against all that the journal has.
   if (output !== undefined) Object.assign(options, { replay: 'results' });
-  return { journal: journalOn(DISK, file, options, printingSink(given)), id: taskIdentity(id) };
+  return { journal: printingJournal(fileJournal(file, options), given), id: taskIdentity(id) };
 }
 
 /** Whether tasks have failed before a resumed run, which has not solved them again. */

@@ -1,14 +1,12 @@
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type WorkerPoolOptions, workerPool } from 'rearguard';
-import { readJournal } from 'rearguard/journal';
+import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { printingSink } from '../../../src/addons/command/run/printing-sink.js';
+import { printingJournal } from '../../../src/addons/command/run/printing-journal.js';
 import type { RunArguments } from '../../../src/addons/command/run/run-arguments.js';
-import { journalOn } from '../../../src/addons/journal/file-journal.js';
-import { DISK } from '../../../src/addons/journal/journal-file.js';
 import { folder } from '../../support/journaled.js';
 
 const upTo = (count: number) => [...Array(count).keys()];
@@ -25,7 +23,7 @@ function printingJob(solve: Solve<number, unknown>, options: Partial<WorkerPoolO
       scheduler: upTo(count),
       id: String,
       size: 2,
-      journal: journalOn(DISK, path, { replay: 'results' }, printingSink(given)),
+      journal: printingJournal(fileJournal(path, { replay: 'results' }), given),
       processResult: (result) => turn(printed.push(result)),
       processConcurrency: 1_024,
       deadLetters: ({ error }) => void failed.push(error.message),

@@ -1,12 +1,35 @@
+import type { Journal } from '../../../base/contract/journal.js';
 import type { Task, WorkerId } from '../../../base/contract/task.js';
-import { type MakeSink, OrderedSink, type ResultSink, type SinkEvents } from '../../../pool/extension.js';
+import {
+  type MakeSink,
+  OrderedSink,
+  type ResultSink,
+  type SinkEvents,
+  type StreamJournal,
+} from '../../../pool/extension.js';
 import { checkLine, noJsonError } from './json-line.js';
 import type { RunArguments } from './run-arguments.js';
 
-/** Keeps a journal and what is printed alike. A result that cannot be printed fails its task before it is stored. */
-export const printingSink =
-  ({ outcomes, output }: RunArguments) =>
-  (make: MakeSink): MakeSink =>
+/** Keeps a journal and the output consistent. A result that cannot be printed fails its task before it is stored. */
+export function printingJournal(journal: Journal, given: RunArguments): Journal & StreamJournal {
+  return {
+    ...journal,
+    follow(stream) {
+      const newSession = (journal as Journal & StreamJournal).follow(stream);
+      return () => {
+        const session = newSession();
+        return {
+          open: session.open,
+          join: (...args) => session.join?.(...args),
+          sink: (make, target, events) => session.sink(printingSink(make, given), target, events),
+        };
+      };
+    },
+  };
+}
+
+const printingSink =
+  (make: MakeSink, { outcomes, output }: RunArguments): MakeSink =>
   (target, options, events) => {
     let sink = make(target, options, events);
     if (output !== undefined) {
