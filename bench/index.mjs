@@ -4,6 +4,7 @@ const BENCHES = {
   calls: async () => (await import('./calls/index.mjs')).calls,
   faults: async () => (await import('./faults/index.mjs')).faults,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
+  journal: async () => (await import('./journal/index.mjs')).journal,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
   tables: async () => (await import('./jobs/pages.mjs')).tables,
 };

@@ -1,0 +1,36 @@
+// Hashes files and prints the measurements: `child.mjs <load> <none|journal> <scale>`.
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { workerPool } from '../../dist/node/index.js';
+import { report, startClocks } from '../support/measurement.mjs';
+import { LOADS } from './loads.mjs';
+
+const [loadName, contestant, scale] = process.argv.slice(2);
+const { folder, passes } = LOADS.find(({ name }) => name === loadName);
+const paths = readdirSync(folder, { recursive: true, withFileTypes: true })
+  .filter((entry) => entry.isFile())
+  .map((entry) => join(entry.parentPath, entry.name));
+const scheduler = Array.from({ length: paths.length * passes * Number(scale) }, (_, index) => ({
+  pass: Math.floor(index / paths.length),
+  path: paths[index % paths.length],
+}));
+const directory = mkdtempSync(join(tmpdir(), 'bench-journal-'));
+
+async function journalOptions() {
+  const { fileJournal } = await import('../../dist/node/journal.js');
+  return { journal: fileJournal(join(directory, 'job.journal')), id: ({ pass, path }) => `${pass} ${path}` };
+}
+
+const readClocks = startClocks();
+const options = contestant === 'journal' ? await journalOptions() : {};
+const worker = new URL('./hash.worker.mjs', import.meta.url);
+let results = 0;
+let sum = 0;
+await workerPool({ scheduler, worker, size: 2, ...options }).forEach((hash) => {
+  results++;
+  sum += hash.charCodeAt(0);
+});
+const clocks = readClocks();
+rmSync(directory, { recursive: true });
+report({ ...clocks, results, sum });

@@ -1,0 +1,9 @@
+const contestants = [
+  { name: 'none', label: 'without a journal', pool: 'none' },
+  { name: 'journal', label: 'with a journal', pool: 'journal' },
+];
+
+export const LOADS = [
+  { name: 'files', title: 'SHA-256 of every file in node_modules', folder: 'node_modules', passes: 1, contestants },
+  { name: 'small', title: 'SHA-256 of the small files of RxJS', folder: 'node_modules/rxjs', passes: 20, contestants },
+];
