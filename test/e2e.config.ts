@@ -17,6 +17,7 @@ export default defineConfig({
       sourceProject('nats', { include: ['test/nats/*.test.ts'], exclude: ['test/nats/chaos.test.ts'] }),
       compatProject('docs', { include: ['{test/compat/docs,docs/snippets}/**/*.test.ts'] }),
       compatProject('examples'),
+      sourceProject('journal', { include: ['test/chaos/journal-crashes.test.ts'] }),
     ],
   },
 });

@@ -6,10 +6,8 @@ import { fileJournal } from '../../../dist/node/journal.js';
 import { nameIn, numberOf, streamOf } from './job.mjs';
 
 const job = JSON.parse(process.env.CRASH_JOB);
-const file = new URL('./job.worker.mjs', import.meta.url);
-const isInline = job.isolation === 'inline';
-const worker = isInline ? (await import(file)).default : file;
-const crew = { size: job.size, isolation: isInline ? undefined : job.isolation };
+const worker = new URL('./job.worker.mjs', import.meta.url);
+const poolOptions = { size: job.size, isolation: job.isolation };
 const { scheduler, ...options } = {
   ...streamOf(job),
   journal: fileJournal(job.journal, { syncMs: job.syncMs }),
@@ -17,7 +15,7 @@ const { scheduler, ...options } = {
   deadLetters: { next() {} },
 };
 const taken = openSync(job.taken, 'a');
-const mission = () => workerPool({ scheduler, worker, ...crew, ...options });
+const results = (more) => workerPool({ scheduler, worker, ...poolOptions, ...options, ...more });
 
 /** To lose a result that comes a second time would show nothing. */
 const savedBefore = new Set(readFileSync(job.taken, 'utf8').split('\n'));
@@ -27,7 +25,7 @@ let fresh = 0;
 async function save(result) {
   const name = nameIn(result, job);
   if (!savedBefore.has(name) && ++fresh === job.holdsAt) {
-    // By then the journal has noted what it takes to be taken.
+    // This gives the journal time to record the result as consumed, if it wrongly believes that.
     await sleep(300);
     process.kill(process.pid, 'SIGKILL');
   }
@@ -35,24 +33,15 @@ async function save(result) {
   writeSync(taken, `${name}\n`);
 }
 
-async function withPool(use) {
-  const pool = openPool(worker, crew);
-  await use(pool);
-  await pool.close();
-}
-
-async function saveAll(results) {
-  for await (const result of results) await save(result);
-}
-
-const transformed = (pool) => ReadableStream.from(scheduler).pipeThrough(pool.transform(options));
-
 const CONSUMERS = {
-  subscribe: () => mission().forEach((result) => void writeSync(taken, `${nameIn(result, job)}\n`)),
-  iterate: () => withPool((pool) => saveAll(pool.iterate(scheduler, options))),
-  transform: () => withPool((pool) => saveAll(transformed(pool))),
+  processResult: () => results({ processResult: save, processConcurrency: job.saves }).forEach(() => {}),
+  async iterate() {
+    const pool = openPool(worker, poolOptions);
+    for await (const result of pool.iterate(scheduler, options)) await save(result);
+    await pool.close();
+  },
   mapAsync: () =>
-    (job.byId ? pullFrom(scheduler).pipe(solveWith(worker, { ...crew, ...options })) : mission())
+    (job.byId ? pullFrom(scheduler).pipe(solveWith(worker, { ...poolOptions, ...options })) : results())
       .pipe(mapAsync(save, { concurrency: job.saves }))
       .forEach(() => {}),
 };

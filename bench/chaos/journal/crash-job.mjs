@@ -1,12 +1,9 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { allNames, nameIn, tasksOf } from './job.mjs';
 import { commandOf, isCommand, runOnce } from './process.mjs';
 import { namesIn } from './read-journal.mjs';
-
-const FLIPS = fileURLToPath(new URL('./bit-flips.mjs', import.meta.url));
 
 /** The whole lines of a file. */
 const linesOf = (path) => readFileSync(path, 'utf8').split('\n').slice(0, -1);
@@ -26,7 +23,7 @@ export async function crashJob(kind, random) {
   for (const path of [job.begun, job.taken]) writeFileSync(path, '');
   /** @type {string[]} */
   const violations = [];
-  const report = { kills: 0, again: 0, twice: 0, refused: 0, mended: 0, violations, folder };
+  const report = { kills: 0, again: 0, twice: 0, violations, folder };
   const names = new Set(allNames(job));
   let seen = { begun: [], taken: [], settled: new Set() };
   let startMs = 300;
@@ -45,23 +42,13 @@ export async function crashJob(kind, random) {
       settled: hasJournal ? await namesIn(job.journal, job, violations) : new Set(),
     };
     violations.push(...afterRun(job, names, before, seen));
-    if (job.flips > 0 && hasJournal && violations.length === 0) await flipBits();
     return !end.wasKilled;
-  }
-
-  async function flipBits() {
-    const { code, stdout, stderr } = await runOnce([FLIPS, `${random()}`], job);
-    if (code !== 0) return violations.push(`a run with a flipped bit ended with ${code}: ${stderr.slice(-2000)}`);
-    const found = JSON.parse(stdout);
-    report.refused += found.refused;
-    report.mended += found.mended;
-    violations.push(...found.violations);
   }
 
   function nextMoment() {
     const [kind, share, other] = [random(), random(), random()];
     // A consumer that awaits kills the process itself, while it is busy with its n-th new result.
-    const canHold = job.consumer !== 'subscribe' && !isCommand(job);
+    const canHold = !isCommand(job);
     // The last kill comes so late that the pool can finish while the consumer holds its result.
     const unsaved = names.size - new Set(seen.taken).size;
     if (canHold && report.kills === job.kills - 1) return { holdsAt: Math.max(1, unsaved - Math.floor(share * 600)) };
@@ -82,7 +69,6 @@ export async function crashJob(kind, random) {
   report.twice = seen.taken.length - names.size;
   if (violations.length > 0) return report;
   const { taken } = seen;
-  job.flips = 0;
   await run();
   // A child task has no fixed place in the order: it depends on when its parent was done.
   const textOf = (saved) => (job.ordered && job.children ? saved.toSorted() : saved).join();

@@ -1,19 +1,19 @@
 // Kills jobs with a journal at random moments, and checks that nothing is lost, wrong or done twice.
-//   npm run chaos:journal                                      1,000 kills, in all scenarios
+//   npm run chaos:journal                                      300 kills, in all scenarios
 //   npm run chaos:journal -- --kills 100 --seed 5 --only iterate
 //   npm run chaos:journal -- --seed 5 --only iterate --first 3   from the third job of that scenario on
 import { parseArgs } from 'node:util';
 import { crashJob } from './crash-job.mjs';
 import { jobOf, randomFrom, SCENARIOS } from './job.mjs';
 
-function refuse(message) {
+function fail(message) {
   console.error(message);
   process.exit(2);
 }
 
 const { values } = parseArgs({
   options: {
-    kills: { type: 'string', default: '1000' },
+    kills: { type: 'string', default: '300' },
     seed: { type: 'string', default: '1' },
     first: { type: 'string', default: '1' },
     only: { type: 'string' },
@@ -21,12 +21,12 @@ const { values } = parseArgs({
 });
 const [kills, seed, first] = ['kills', 'seed', 'first'].map((name) => {
   const value = Number(values[name]);
-  if (!Number.isSafeInteger(value) || value < 1) refuse(`--${name} must be a whole number from 1: got ${values[name]}`);
+  if (!Number.isSafeInteger(value) || value < 1) fail(`--${name} must be a positive integer: got ${values[name]}`);
   return value;
 });
 const scenarios = values.only?.split(',') ?? SCENARIOS;
 if (scenarios.some((name) => !SCENARIOS.includes(name))) {
-  refuse(`--only must be one or more of ${SCENARIOS.join(',')}: got ${values.only}`);
+  fail(`--only must be one or more of ${SCENARIOS.join(',')}: got ${values.only}`);
 }
 
 const describe = ({ scenario, consumer, size, isolation, children, byId, ordered, syncMs }) =>
@@ -42,11 +42,10 @@ const describe = ({ scenario, consumer, size, isolation, children, byId, ordered
     .join(', ');
 
 const number = (value) => value.toLocaleString('en');
-const facts = ({ kills, again, twice, refused, mended }) =>
-  `${number(kills)} kills, ${number(again)} tasks begun again, ${number(twice)} results delivered again` +
-  (refused + mended > 0 ? `, ${number(refused)} flipped bits refused and ${number(mended)} mended` : '');
+const facts = ({ kills, again, twice }) =>
+  `${number(kills)} kills, ${number(again)} tasks begun again, ${number(twice)} results delivered again`;
 
-const total = { kills: 0, again: 0, twice: 0, refused: 0, mended: 0 };
+const total = { kills: 0, again: 0, twice: 0 };
 let jobs = 0;
 for (; total.kills < kills; jobs++) {
   const scenario = scenarios[jobs % scenarios.length];

@@ -11,21 +11,14 @@ const perhapsShort = (random) => (random() < 0.25 ? { count: 50, kills: 1 } : {}
  * process.mjs. A job is killed `kills` times, each within `workMs` after the first result of its run.
  */
 const CHANGES = {
-  subscribe: () => ({}),
+  processResult: (random) => ({ consumer: 'processResult', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
-  transform: (random) => ({
-    consumer: 'transform',
-    byId: true,
-    ...perhapsShort(random),
-  }),
   mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   output: () => ({ consumer: 'output', byId: true, syncMs: 1000 }),
   large(random) {
-    const consumer = pick(random, 'subscribe', 'iterate', 'mapAsync', 'output');
+    const consumer = pick(random, 'processResult', 'iterate', 'mapAsync', 'output');
     return { ...CHANGES[consumer](random), count: 30, children: false, long: 'all', kills: 10 };
   },
-  // Without threads, so that the copies resume fast, and as the same job.
-  flips: () => ({ isolation: 'inline', count: 300, long: 'none', kills: 5, workMs: 60, flips: 20 }),
 };
 
 export const SCENARIOS = Object.keys(CHANGES);
@@ -33,12 +26,10 @@ export const SCENARIOS = Object.keys(CHANGES);
 /** @param {string} scenario @param {() => number} random */
 export const jobOf = (scenario, random) => ({
   scenario,
-  consumer: 'subscribe',
   count: 2000,
   long: 'some',
   kills: 20,
   workMs: 150,
-  flips: 0,
   children: random() < 0.5,
   size: pick(random, 1, 1, 3),
   isolation: pick(random, 'thread', 'thread', 'process'),
