@@ -6,8 +6,9 @@
  * @group Reference
  */
 
-export { ConnectionError, ServerVersionError } from './addons/nats/nats-errors.js';
-export { openNatsQueue } from './addons/nats/open-nats-queue.js';
+export { ConnectionError, ServerVersionError } from './addons/nats/errors.js';
+export type { NatsOptions } from './addons/nats/options.js';
+export { openNatsQueue } from './addons/nats/queue/open-nats-queue.js';
 export type {
   ConsumeOptions,
   NatsQueue,
@@ -17,4 +18,4 @@ export type {
   QueueCounts,
   QueueDeadLetter,
   QueueMessage,
-} from './addons/nats/queue-types.js';
+} from './addons/nats/queue/types.js';

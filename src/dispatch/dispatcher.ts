@@ -16,7 +16,16 @@ import { RateLimiter } from './rate-limiter.js';
 import { releaseRetries, scheduleRetryRelease, slotsForRetries } from './retry-placement.js';
 import { grantCredit, grantCreditBeforeNewTasks, resolveDeadlock } from './streaming-results.js';
 import { taskError } from './task-errors.js';
-import { cancel, enqueue, enqueueCall, fail, recordFailure, restore, settleCancelled } from './task-lifecycle.js';
+import {
+  cancel,
+  enqueue,
+  enqueueCall,
+  fail,
+  recordFailure,
+  restore,
+  settleCancelled,
+  settleReturned,
+} from './task-lifecycle.js';
 import { movingSize, TaskStream, zeroCounters } from './task-stream.js';
 import { Watchdog } from './timeouts.js';
 import type { CallSettings, DispatcherConfig, StreamConfig, StreamHandlers, TaskCounters } from './types.js';
@@ -190,6 +199,17 @@ export class Dispatcher {
   /** Cancels the tasks that wait for a worker, unless the pool is paused. The stream stays open. */
   cancelQueued(id: StreamId, reason: unknown): void {
     this.update(id, (stream) => this.isPaused || settleCancelled(this.state, stream, stream.queue.clear(), reason));
+  }
+
+  /** Returns the tasks that wait for a worker to their broker. The stream stays open. */
+  returnQueued(id: StreamId): void {
+    this.update(id, (stream) => {
+      const { broker } = stream.handlers.source;
+      if (!broker) return;
+      const tasks = stream.queue.clear().sort((a, b) => a.seq - b.seq);
+      settleReturned(this.state, stream, tasks);
+      broker.takeBack(tasks.map(({ value }) => value));
+    });
   }
 
   /** The consumer has taken results from the result buffer. A negative count occupies places. */
@@ -441,7 +461,13 @@ export class Dispatcher {
     state.streams.delete(stream.id);
     state.effects.push(() => {
       state.observers.closed(stream.id);
-      stream.handlers.over(stream.counters);
+      // Tasks that went back to their broker do not make the stream incomplete.
+      const { counters, returnedToBroker: returned } = stream;
+      stream.handlers.over({
+        ...counters,
+        pulled: counters.pulled - returned,
+        cancelled: counters.cancelled - returned,
+      });
     });
   }
 

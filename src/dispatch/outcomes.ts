@@ -23,9 +23,11 @@ import {
   failUnlessSignalled,
   failWithoutRetry,
   recordFailure,
+  reportRetry,
   requeue,
   retry,
   settleCancelled,
+  settleReturned,
   succeed,
 } from './task-lifecycle.js';
 import type { TaskStream } from './task-stream.js';
@@ -183,6 +185,12 @@ export function retryOrFail(state: DispatchState, task: Task, error: Error, thro
     return failStream(state, task, ruleError);
   }
   recordFailure(state, task, error, ranMs);
+  // Only this pool knows which results of a streaming task were already delivered.
+  if (!task.streamed && stream.handlers.source.broker?.redeliver(task.value, task.attempts, delay, thrown)) {
+    stream.counters.retried++;
+    reportRetry(state, task, delay ?? 0);
+    return settleReturned(state, stream, [task]);
+  }
   if (delay === undefined || !stream.canRerun(task)) return failUnlessSignalled(state, task);
   stream.counters.retried++;
   retry(state, task, delay);

@@ -61,10 +61,12 @@ export function enqueue(
   marks?: readonly Marks[],
 ): void {
   const { queue, handlers } = stream;
+  const { broker } = handlers.source;
   for (let at = 0; at < values.length; at++) {
     // A stream may have a journal and must be able to repeat its tasks, so it copies what `Transfer()` marks.
     const wrapper = unwrapMove(values[at]);
     const task = createTask(state, stream, wrapper ? wrapper.value : values[at], marks?.[at]);
+    if (broker) task.attempts = broker.earlierAttempts(task.value);
     handlers.onQueued?.(task);
     queue.push(task);
   }
@@ -277,9 +279,18 @@ export function retry(state: DispatchState, task: Task, ms: number, failure: Fai
   const stream = state.streamOf(task);
   park(state, task, 'retry', ms);
   // The timer is due in the next round at the earliest, so observers hear of the failure before the next attempt.
+  reportRetry(state, task, ms, failure);
+  if (ms === 0) state.effects.push(() => state.touch(stream));
+}
+
+export function reportRetry(
+  state: DispatchState,
+  task: Task,
+  ms: number,
+  failure: FailedAttempt = lastFailure(task),
+): void {
   state.effects.push(() => {
     for (const observer of state.observers.all) observer.retried?.(task, failure, ms, state.now);
-    if (ms === 0) state.touch(stream);
   });
 }
 
@@ -337,5 +348,15 @@ export function settleCancelled(
   state.effects.push(() => {
     for (const observer of state.observers.all) observer.cancelled?.(tasks, reason, state.now);
     stream.handlers.cancel(tasks, reason);
+  });
+}
+
+/** Settles tasks that their broker has taken back. Observers see them as cancelled, and the sink does not see them. */
+export function settleReturned(state: DispatchState, stream: TaskStream, tasks: readonly Task[]): void {
+  if (tasks.length === 0) return;
+  state.touch(stream).settle(tasks, 'cancelled');
+  stream.returnedToBroker += tasks.length;
+  state.effects.push(() => {
+    for (const observer of state.observers.all) observer.cancelled?.(tasks, 'returned to the broker', state.now);
   });
 }

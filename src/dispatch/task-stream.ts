@@ -66,6 +66,8 @@ export class TaskStream {
   unreleased = 0;
   /** Number of failed or cancelled tasks that wait for the consumer. */
   pendingOutcomes = 0;
+  /** Number of cancelled tasks that their broker has taken back. */
+  returnedToBroker = 0;
   readonly order: ResultOrder | undefined;
   /** Set once a task has streamed its results. */
   streaming: Streaming | undefined = undefined;

@@ -13,6 +13,7 @@ export type { Link, LinkEvents, Loss } from '../workers/link/link.js';
 export { type Failure, failureOf, lossOf, startFailure } from '../workers/link/thread/thread-failure.js';
 export { Supervisor } from '../workers/supervisor.js';
 export { drainOnSignals } from './api/drain-on-signals.js';
+export { mapAsync } from './api/map-async.js';
 export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';
 export type { CheckedSolveOptions } from './options/check-options.js';

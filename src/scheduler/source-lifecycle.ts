@@ -66,6 +66,10 @@ class BoundSource implements Source {
     this.watch = source.watch && ((report) => source.watch?.(report));
   }
 
+  get broker(): Source['broker'] {
+    return this.source.broker;
+  }
+
   get dropped(): number {
     return this.source.dropped;
   }

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { dial } from '../../src/addons/nats/dial.js';
+import { dial } from '../../src/addons/nats/connect.js';
 import { natsServer } from '../support/nats/server.js';
 
 const server = natsServer();

@@ -1,4 +1,4 @@
-import { ServerVersionError } from './nats-errors.js';
+import { ServerVersionError } from './errors.js';
 
 /** Minimum version of the server. Earlier ones lose acknowledged tasks after a crash. */
 export const LEAST_VERSION = '2.10.27';

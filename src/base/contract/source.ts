@@ -60,6 +60,8 @@ export interface Source {
   close(): void;
   /** The values are pushed, and exist whether they are requested or not: no stage was found that could be paused. */
   readonly isPushed?: boolean | undefined;
+  /** Must be absent if the stream is `ordered` or has a journal, because these need an outcome for every task. */
+  readonly broker?: Broker | undefined;
   /** Present if the scheduler is an Observable. */
   readonly upstream?: UpstreamHandle | undefined;
   /** Each request costs a query, so the source should be asked seldom, and for many tasks. */
@@ -78,6 +80,16 @@ export interface Source {
    * `stopped` or `lost`. Absent for all other schedulers, which are busy until they have ended or were closed.
    */
   readonly watch?: ((report: (state: MemberState) => void) => void) | undefined;
+}
+
+/** A source that can take tasks back, to deliver them again here or elsewhere. Such tasks get no outcome. */
+export interface Broker {
+  /** Returns the number of attempts that failed in earlier deliveries of the task. */
+  earlierAttempts(task: unknown): number;
+  /** Offers a task that has failed. `delay` is undefined if no retry is due. Returns whether the broker takes it. */
+  redeliver(task: unknown, attempts: number, delay: number | undefined, error: unknown): boolean;
+  /** Receives the tasks that `Stage.returnQueued` has removed from the pool. */
+  takeBack(tasks: readonly unknown[]): void;
 }
 
 /** The clock and the event loop, as far as pulling needs them. */
@@ -106,6 +118,10 @@ export interface Stage {
   readonly sizeOf?: ((value: unknown) => number) | undefined;
   /** Slots of its workers, less its tasks that run or could start. Negative if tasks wait for a worker. */
   readonly vacancies?: number;
+  /** Number of results that wait because the consumer is busy. */
+  readonly backlog?: number;
+  /** Returns the tasks that wait for a worker to the source's `broker`, if it has one. */
+  returnQueued?(): void;
   /** Its consumer has taken the outcome of at least one task. */
   readonly hasOutcomesTaken?: boolean;
   /** Its option `signal` was aborted. */

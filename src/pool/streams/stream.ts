@@ -288,6 +288,16 @@ export class Stream implements SinkEvents, Stage, Supplier {
     return tasks ? this.slots - tasks.inFlight - tasks.queue.ready : 0;
   }
 
+  get backlog(): number {
+    const { unconsumed = 0, order } = this.tasks ?? {};
+    const { processResult, processConcurrency } = this.definition.options;
+    return Math.max(0, unconsumed - (order?.blocked ?? 0) - (processResult ? processConcurrency : 0));
+  }
+
+  returnQueued(): void {
+    this.pool.dispatcher.returnQueued(this.id);
+  }
+
   get hasOutcomesTaken(): boolean {
     const { tasks } = this;
     return (

@@ -10,6 +10,8 @@ interface Stored {
   dueAt: number;
 }
 
+type Callback = (error: null, message: object) => void;
+
 const named = (name: string): Error => Object.assign(new Error(name), { name });
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -18,6 +20,9 @@ export function fakeJetStream() {
   const streams = new Map<string, { config: { subjects: string[] }; messages: Stored[] }>();
   let consumer: { ack_wait: number; max_expires?: number } | undefined;
   let last = 0;
+  let delivered = 0;
+  let openPulls = 0;
+  const subscriptions = new Map<string, Callback>();
   const state = { isDown: false, fetches: [] as number[], streams };
   const answer = async <V>(make: () => V): Promise<V> => {
     await pause(state.isDown ? 3_000 : 1);
@@ -40,29 +45,38 @@ export function fakeJetStream() {
   const consumerInfo = (stream: string) => {
     if (!consumer) throw named('ConsumerNotFoundError');
     const num_pending = messagesOf(stream).filter(({ deliveries }) => deliveries === 0).length;
-    return { stream, config: consumer, num_pending, num_ack_pending: messagesOf(stream).length - num_pending };
-  };
-  const deliver = (stream: string, stored: Stored) => {
-    const working = () => Object.assign(stored, { dueAt: Date.now() + (consumer?.ack_wait ?? 0) / 1e6 });
-    working();
     return {
-      ...stored,
-      info: { streamSequence: stored.seq, timestampNanos: 0, deliveryCount: ++stored.deliveries },
-      working: () => state.isDown || working(),
-      ack: () => state.isDown || remove(stream, (each) => each === stored),
-      nak: () => state.isDown || Object.assign(stored, { dueAt: 0 }),
+      stream_name: stream,
+      name: 'workers',
+      config: consumer,
+      delivered: { consumer_seq: delivered },
+      num_pending,
+      num_ack_pending: messagesOf(stream).length - num_pending,
+      num_waiting: openPulls,
     };
   };
-  async function* fetch(stream: string, count: number, expires: number) {
-    if (expires * 1e6 > (consumer?.max_expires ?? Infinity)) throw named('JetStreamStatusError');
-    state.fetches.push(count);
-    for (let left = count, waited = 0; left > 0 && waited < 1_000; waited += 10) {
+  const deliver = (stream: string, stored: Stored) => {
+    const respond = (reply: string): void => {
+      if (state.isDown) return;
+      if (reply === '+ACK') return remove(stream, (each) => each === stored);
+      const delay = reply === '+WPI' ? consumer?.ack_wait : JSON.parse(reply.slice('-NAK'.length) || '{}').delay;
+      stored.dueAt = Date.now() + (delay ?? 0) / 1e6;
+    };
+    respond('+WPI');
+    const reply = `$JS.ACK.${stream}.workers.${++stored.deliveries}.${stored.seq}.${++delivered}.0.0`;
+    return { ...stored, reply, respond };
+  };
+  async function pull(stream: string, { batch, expires }: { batch: number; expires: number }, inbox: string) {
+    const send = (message: object) => subscriptions.get(inbox.replace(/\d+$/, '*'))?.(null, message);
+    const end = (code: number) => send({ subject: inbox, headers: headers(code, 'status') });
+    state.fetches.push(batch);
+    for (let left = batch, waited = 0; left > 0; waited += 10) {
+      if (waited >= expires / 1e6) return end(408);
       await pause(10);
-      if (state.isDown) throw named('JetStreamError');
+      if (state.isDown || !streams.has(stream) || expires > (consumer?.max_expires ?? Infinity)) return end(409);
       const due = messagesOf(stream).filter(({ dueAt }) => dueAt <= Date.now());
-      const batch = due.slice(0, left).map((stored) => deliver(stream, stored));
-      left -= batch.length;
-      yield* batch;
+      for (const stored of due.slice(0, left)) send(deliver(stream, stored));
+      left -= due.length;
     }
   }
   const js = {
@@ -76,13 +90,6 @@ export function fakeJetStream() {
         stream.messages.push({ seq: ++last, subject, data: Buffer.from(body), header, deliveries: 0, dueAt: 0 });
         return { seq: last };
       }),
-    consumers: {
-      getConsumerFromInfo: ({ stream }: { stream: string }) => ({
-        fetch: async (pull: { max_messages: number; expires: number }) =>
-          fetch(stream, pull.max_messages, pull.expires),
-        info: () => answer(() => consumerInfo(stream)),
-      }),
-    },
   };
   const jsm = {
     streams: {
@@ -93,7 +100,11 @@ export function fakeJetStream() {
           return { config, state: { last_seq: 0 } };
         }),
       getMessage: (name: string, { seq = 0, next_by_subj = '', last_by_subj = '' }) =>
-        answer(() => messagesOf(name).find((m) => m.seq >= seq && m.subject === (next_by_subj || last_by_subj))),
+        answer(() =>
+          messagesOf(name)
+            .filter((m) => m.seq >= seq && m.subject === (next_by_subj || last_by_subj))
+            .at(last_by_subj ? -1 : 0),
+        ),
       deleteMessage: (name: string, seq: number) => answer(() => remove(name, (m) => m.seq === seq)),
       purge: (name: string, { filter = '' }) => answer(() => remove(name, (m) => m.subject === filter)),
     },
@@ -109,7 +120,14 @@ export function fakeJetStream() {
   const connection = {
     js,
     jsm,
-    publish: () => undefined,
+    publish(subject: string, request: string, { reply }: { reply: string }) {
+      openPulls++;
+      void pull(subject.split('.').at(-2) as string, JSON.parse(request), reply).finally(() => openPulls--);
+    },
+    subscribe(subject: string, { callback }: { callback: Callback }) {
+      subscriptions.set(subject, callback);
+      return { unsubscribe: () => subscriptions.delete(subject) };
+    },
     flush: async () => undefined,
     close: async () => undefined,
     getServer: () => 'fake:4222',

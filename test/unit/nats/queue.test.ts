@@ -15,7 +15,7 @@ vi.mock('#nats-jetstream', () => ({
   jetstreamManager: async ({ jsm }: { jsm: unknown }) => jsm,
 }));
 
-vi.mock('../../../src/addons/nats/dial.js', async (original) => ({
+vi.mock('../../../src/addons/nats/connect.js', async (original) => ({
   ...(await original()),
   dial: async () => server.connection,
 }));
@@ -188,7 +188,7 @@ it.for([1, 2])('ends when the queue is empty although operators keep results: %i
       ),
     ),
   );
-  await pass(500);
+  await pass(400);
   expect(inQueue()).toEqual(numbers(9));
   await pass(count === 1 ? 1_500 : 7_000);
   expect(runs.flatMap(({ values }) => values.flat()).sort()).toEqual(numbers(7));
@@ -257,7 +257,7 @@ it('keeps what fails or cannot be decoded, for a retry', async () => {
   await pass(3_000);
   const [failed, broken] = (await letters()).sort((a, b) => (b.data ?? 0) - (a.data ?? 0));
   expect([failed?.error.message, broken?.error.name]).toEqual([expect.stringContaining('no'), 'SyntaxError']);
-  expect(warnings).toEqual([expect.stringContaining('message 2 of the queue q is a dead letter')]);
+  expect(warnings).toEqual([1, 2].map((n) => expect.stringContaining(`message ${n} of the queue q is a dead letter`)));
   await after(50, Promise.all([failed?.retry(), broken?.remove()]));
   expect(await counts()).toEqual({ ...EMPTY, waiting: 1 });
 });

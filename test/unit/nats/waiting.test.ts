@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { warnOfOutages } from '../../../src/addons/nats/dial.js';
+import { warnOfOutages } from '../../../src/addons/nats/connect.js';
 import { pass } from '../../support/fake-time.js';
 
 function warnings(): string[] {

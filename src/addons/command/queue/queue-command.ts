@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import type { NatsQueue } from '../../nats/queue-types.js';
+import type { NatsQueue } from '../../nats/queue/types.js';
 import { asText, UsageError, wholeNumber } from '../command-line.js';
 import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { printFailure } from '../print-failure.js';
@@ -78,7 +78,7 @@ export async function queueCommand(args: readonly string[]): Promise<void> {
     const { nats = 'nats://127.0.0.1:4222', lines = false, replicas } = given;
     // Only now is the client of NATS needed.
     const { connectionOptions } = await import('./connection-options.js');
-    const { openNatsQueue } = await import('../../nats/open-nats-queue.js');
+    const { openNatsQueue } = await import('../../nats/queue/open-nats-queue.js');
     const utf8 = new TextDecoder('utf-8', { fatal: true });
     const codec = {
       encode: (task: unknown) => (lines ? (task as string) : jsonLine(task)),

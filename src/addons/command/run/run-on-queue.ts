@@ -1,6 +1,6 @@
 import type { WorkerPoolOptions } from '../../../base/contract/pool-options.js';
-import { openNatsQueue } from '../../nats/open-nats-queue.js';
-import type { QueueMessage } from '../../nats/queue-types.js';
+import { openNatsQueue } from '../../nats/queue/open-nats-queue.js';
+import type { QueueMessage } from '../../nats/queue/types.js';
 import { connectionOptions } from '../queue/connection-options.js';
 import type { Failures } from './failures.js';
 import { checkLine, jsonLine, noJsonError, rawText } from './json-line.js';

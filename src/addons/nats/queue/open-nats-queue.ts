@@ -1,19 +1,17 @@
-import { nuid } from '#nats-client';
-import type { OpenSource } from '../../base/contract/source.js';
-import { describeValue } from '../../base/errors/describe-value.js';
-import { OptionError } from '../../base/errors/error-classes.js';
-import { keptBytes } from '../../base/serialization/serializer.js';
-import { SOURCE, type StreamDefinition } from '../../pool/extension.js';
-import { ConnectionError } from './nats-errors.js';
-import { QueueLink, unlessAborted } from './queue-link.js';
-import { checkAdd, checkConsume, checkQueue, checkTasks } from './queue-options.js';
-import { ticketedRun } from './queue-results.js';
-import { Delivery, QueueSource } from './queue-source.js';
-import { QueueStore } from './queue-store.js';
-import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './queue-types.js';
-
-const MOST_UNDER_WAY = 256;
-const MOST_BYTES_UNDER_WAY = 2 ** 19;
+import type { OpenSource } from '../../../base/contract/source.js';
+import { describeValue } from '../../../base/errors/describe-value.js';
+import { OptionError } from '../../../base/errors/error-classes.js';
+import { keptBytes } from '../../../base/serialization/serializer.js';
+import { SOURCE, type StreamDefinition } from '../../../pool/extension.js';
+import { unlessAborted } from '../connection.js';
+import { ConnectionError } from '../errors.js';
+import { addAll } from './add-all.js';
+import { onOutcome } from './delivery.js';
+import { checkAdd, checkConsume, checkQueue, checkTasks } from './options.js';
+import { trackResults } from './results.js';
+import { QueueSource } from './source.js';
+import { QueueStore } from './store.js';
+import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './types.js';
 
 /**
  * Opens a durable queue on a NATS server. Any process may add tasks, and any number of pools consume them. The server holds the tasks and delivers them again.
@@ -42,12 +40,11 @@ const MOST_BYTES_UNDER_WAY = 2 ** 19;
  * @returns the queue. It connects when it is first used; close it at the end.
  * @throws OptionError: an option is missing, unknown or wrong.
  * @example
- * {@includeCode ../../../docs/snippets/nats-queue/consume.ts}
+ * {@includeCode ../../../../docs/snippets/nats-queue/consume.ts}
  */
 export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQueue<T> {
-  const link = new QueueLink(checkQueue(options));
-  const store = new QueueStore(link);
-  const codec = link.options.codec as QueueCodec<T>;
+  const store = new QueueStore(checkQueue(options));
+  const codec = store.options.codec as QueueCodec<T>;
   const encode = (task: T): Uint8Array | string => {
     const body = keptBytes(codec.encode(task));
     if (typeof body === 'string' || body instanceof Uint8Array) return body;
@@ -55,71 +52,52 @@ export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQu
   };
   const sources = new Set<QueueSource>();
   const close = async (): Promise<void> => {
-    const reason = new ConnectionError(`the queue ${link.options.name} is closed`);
-    // Consumers still need the connection to give back what they hold.
+    const reason = new ConnectionError(`the queue ${store.options.name} is closed`);
+    // Consumers still need the connection to return their tasks.
     await Promise.all([...sources].map((source) => source.cancel(reason)));
-    await link.close(reason);
+    await store.connection.close(reason);
   };
   return {
     async add(task, given = {}) {
-      const { id = nuid.next(), signal } = checkAdd(given);
+      const { id, signal } = checkAdd(given);
       const stored = store.add(encode(task), id, signal);
       return signal ? unlessAborted(stored, signal) : stored;
     },
     async addAll(tasks) {
       checkTasks(tasks);
-      const failed = new AbortController();
-      const underWay: { stored: Promise<void>; size: number }[] = [];
-      let [count, bytes] = [0, 0];
-      const read = async (): Promise<void> => {
-        for await (const task of tasks) {
-          const body = encode(task);
-          const stored = store.add(body, nuid.next());
-          stored.catch((error) => failed.abort(error));
-          underWay.push({ stored, size: body.length });
-          count++;
-          bytes += body.length;
-          while (underWay.length === MOST_UNDER_WAY || bytes > MOST_BYTES_UNDER_WAY) {
-            const oldest = underWay.shift() as (typeof underWay)[number];
-            bytes -= oldest.size;
-            await oldest.stored;
-          }
-          if (failed.signal.aborted) return;
-        }
-      };
-      // The next task may be hours away, and an error must not wait for it.
-      await unlessAborted(read(), failed.signal).finally(() =>
-        Promise.allSettled(underWay.map(({ stored }) => stored)),
-      );
-      failed.signal.throwIfAborted();
-      return count;
+      return addAll(store, tasks, encode);
     },
     consume(given = {}) {
       const checked = checkConsume(given);
-      const open: OpenSource<unknown> = (sink, sourceOptions) =>
-        new QueueSource({ link, store, sources }, checked, sink, sourceOptions);
-      const follow = (stream: StreamDefinition) => () => ticketedRun(stream, Delivery.ticket);
+      const opener =
+        (streamOptions?: StreamDefinition['options']): OpenSource<unknown> =>
+        (sink, sourceOptions) =>
+          new QueueSource({ store, sources, options: checked, streamOptions }, sink, sourceOptions);
+      const follow =
+        ({ options }: StreamDefinition) =>
+        () =>
+          trackResults(opener(options), options);
       return {
-        scheduler: Object.assign(() => refuseScheduler(), { [SOURCE]: Object.assign(open, { follow }) }),
+        scheduler: Object.assign(() => rejectDirectUse(), { [SOURCE]: Object.assign(opener(), { follow }) }),
         payload: (message: QueueMessage<T>) => message.data,
-        onOutcome: Delivery.settle,
+        onOutcome,
       };
     },
     counts: () => store.counts(),
     async *deadLetters() {
-      for await (const letter of store.dead()) yield { data: decoded(codec, letter.bytes), ...letter };
+      for await (const letter of store.deadLetters()) yield { data: tryDecode(codec, letter.bytes), ...letter };
     },
     close,
     [Symbol.asyncDispose]: close,
   };
 }
 
-function refuseScheduler(): never {
+function rejectDirectUse(): never {
   const advice = 'give it to workerPool or solve, together with payload and onOutcome';
   throw new OptionError('scheduler', undefined, `the scheduler of a queue cannot be read alone: ${advice}`);
 }
 
-function decoded<T>(codec: QueueCodec<T>, bytes: Uint8Array): T | undefined {
+function tryDecode<T>(codec: QueueCodec<T>, bytes: Uint8Array): T | undefined {
   try {
     return codec.decode(bytes);
   } catch {

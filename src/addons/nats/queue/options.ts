@@ -1,20 +1,9 @@
-import { classNameOf, describeValue } from '../../base/errors/describe-value.js';
-import { OptionError } from '../../base/errors/error-classes.js';
-import { keptBytes, refusePromise } from '../../base/serialization/serializer.js';
-import {
-  callable,
-  checkAll,
-  flag,
-  isRecord,
-  LONGEST_MS,
-  need,
-  or,
-  type Rule,
-  type Rules,
-  refusal,
-  whole,
-} from '../../platform/option-rules.js';
-import type { ConsumeOptions, NatsQueueOptions, QueueCodec } from './queue-types.js';
+import { isObservable } from 'rxjs';
+import { classNameOf, describeValue } from '../../../base/errors/describe-value.js';
+import { keptBytes, refusePromise } from '../../../base/serialization/serializer.js';
+import { callable, checkAll, flag, isRecord, need, or, type Rules, whole } from '../../../platform/option-rules.js';
+import { ackWaitRule, natsRules } from '../options.js';
+import type { ConsumeOptions, NatsQueueOptions, QueueCodec } from './types.js';
 
 /** `NatsQueueOptions` after validation. `ackWait` has no default here, because an existing consumer has its own. */
 export interface CheckedQueue extends Pick<NatsQueueOptions, 'connection' | 'name' | 'ackWait'> {
@@ -26,7 +15,7 @@ export interface CheckedQueue extends Pick<NatsQueueOptions, 'connection' | 'nam
   readonly consumer: string;
 }
 
-/** A replacer that refuses what would come back as something else. A field that is `undefined` reads the same. */
+/** A replacer that rejects values that do not survive a round trip. An `undefined` property reads the same afterwards. */
 function unchanged(this: Record<string, unknown>, key: string, value: unknown): unknown {
   const given = this[key];
   const isKept =
@@ -46,7 +35,7 @@ const jsonCodec = (utf8 = new TextDecoder('utf-8', { fatal: true })): QueueCodec
   decode: (body) => JSON.parse(utf8.decode(body)),
 });
 
-/** The client's bytes are a view of all that came with them, and a dead letter needs them unchanged. */
+/** The client's bytes are a view into a shared buffer, and a dead letter needs them unchanged. */
 const onCopies = (codec: QueueCodec<unknown>): QueueCodec<unknown> => ({
   encode: (task) => refusePromise(codec.encode(task), 'codec'),
   decode: (body) => refusePromise(codec.decode(keptBytes(body) as Uint8Array), 'codec'),
@@ -55,41 +44,13 @@ const onCopies = (codec: QueueCodec<unknown>): QueueCodec<unknown> => ({
 const matching = (wanted: string, pattern: RegExp) =>
   need<string>(wanted, (given) => typeof given === 'string' && pattern.test(given));
 
-/** Consumers send several heartbeats per `ackWait`, so a shorter one would not be reliable. */
-const MIN_ACK_WAIT_MS = 500;
-
-const ackWaitRule: Rule<number> = need(
-  `a number of milliseconds from ${MIN_ACK_WAIT_MS}, up to ${LONGEST_MS}`,
-  (given) => typeof given === 'number' && given >= MIN_ACK_WAIT_MS && given <= LONGEST_MS,
-);
-
-const connectionRule: Rule<CheckedQueue['connection']> = (given, option) => {
-  if (typeof given === 'string' && given !== '') return given;
-  if (isRecord(given)) return given;
-  const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
-  throw given === undefined
-    ? new OptionError(option, given, `${option} is missing: give ${what}`)
-    : refusal(option, given, what);
-};
-
-const nameRule: Rule<string> = (given, option) => {
-  if (typeof given === 'string' && /^[A-Za-z0-9-]{1,64}$/.test(given)) return given;
-  if (given === undefined) throw new OptionError(option, given, `${option} is missing: give the queue a name`);
-  throw refusal(option, given, 'a name of letters, digits and "-", up to 64');
-};
-
 /** @throws OptionError: an option is missing, unknown or wrong. */
 export function checkQueue(given: unknown): CheckedQueue {
   const serverName = matching('a name without spaces, ".", "*", ">" or slashes', /^[^\s.*>/\\]+$/);
   const isCodec = (codec: QueueCodec<unknown>) =>
     isRecord(codec) && typeof codec.encode === 'function' && typeof codec.decode === 'function';
   const checked = checkAll(given, {
-    connection: connectionRule,
-    name: nameRule,
-    replicas: or(
-      need<number>('1, 3 or 5', (count) => [1, 3, 5].includes(count)),
-      1,
-    ),
+    ...natsRules(),
     ackWait: or(ackWaitRule),
     maxDeliveries: or(whole(2), 5),
     codec: or(need('an object with the functions encode and decode', isCodec)),
@@ -106,9 +67,11 @@ export const checkConsume = (given: unknown): ConsumeOptions =>
 
 export const checkTasks = (given: unknown): unknown =>
   need(
-    'an array or another iterable, and no text',
+    'an array, an iterable other than a string, an async iterable or an Observable',
     (tasks) =>
-      typeof tasks === 'object' && tasks !== null && (Symbol.iterator in tasks || Symbol.asyncIterator in tasks),
+      typeof tasks === 'object' &&
+      tasks !== null &&
+      (isObservable(tasks) || Symbol.iterator in tasks || Symbol.asyncIterator in tasks),
   )(given, 'tasks');
 
 export const checkAdd = (given: unknown): { id: string | undefined; signal: AbortSignal | undefined } =>

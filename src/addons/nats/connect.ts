@@ -6,22 +6,22 @@ import { connect } from '#nats-client';
 import { warn } from '#platform';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { asGiven } from '../../base/interop/pollution.js';
-import { ConnectionError } from './nats-errors.js';
+import { ConnectionError } from './errors.js';
 
 const CONNECT_TIMEOUT_MS = 30_000;
 const RETRY_MS = 100;
-/** So long may a server be silent without a warning. A restart takes less. */
+/** How long a server may be silent before there is a warning. A restart takes less. */
 const SILENT_SECONDS = 3;
 
 const DEFAULTS: ConnectionOptions = {
   reconnectTimeWait: RETRY_MS,
   // Short, because a server that is being killed may accept a connection and never answer.
   timeout: 2_000,
-  // Only pings find out that the machine of the server has vanished. The client turns to the next one after 4 to 6 s.
+  // Only pings detect that the server's machine has vanished. The client then switches servers after 4 to 6 s.
   pingInterval: 2_000,
 };
 
-/** The failures that another try cannot mend, and what can. */
+/** Permanent connection errors, and advice for each. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /does not support 'tls'|'tls' is not available/,
@@ -40,9 +40,9 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Opens a connection that reconnects for ever. It warns once of each time without a server.
+ * Opens a connection that reconnects forever, and warns once per outage.
  *
- * @throws ConnectionError: at once if another try cannot help, or else after 30 s.
+ * @throws ConnectionError: immediately if a retry cannot help, otherwise after 30 s.
  */
 export async function dial(
   given: string | ConnectionOptions,
@@ -92,19 +92,19 @@ async function dropWhenStale(nc: NatsConnection): Promise<void> {
   for await (const { type } of nc.status()) if (type === 'staleConnection') protocol?.transport?.socket?.destroy();
 }
 
-/** Turns to the next server of a cluster. The first reconnection of the client 3.4 would begin with the same one. */
-export function leaveServer(nc: NatsConnection): void {
+/** Reconnects to the next server of a cluster. On its own, version 3.4 of the client would first try the same one. */
+export function switchServer(nc: NatsConnection): void {
   type Servers = { servers?: unknown[]; getCurrentServer(): unknown; selectServer(): unknown };
   const list = (nc as { protocol?: { servers?: Servers } }).protocol?.servers;
   if (list?.servers && list.servers[0] === list.getCurrentServer()) list.selectServer();
   nc.reconnect().catch(() => undefined);
 }
 
-/** Connections whose last ping has no answer. `warnOfOutages` speaks for them, so nobody else needs to. */
+/** Connections whose last ping has no answer. `warnOfOutages` reports them, so other warnings are suppressed. */
 export const silentConnections: WeakSet<object> = new WeakSet();
 
 /**
- * Warns once of each time in which the server does not answer. Returns what stops it.
+ * Warns once per outage of the server. Returns a function that stops watching.
  * It pings, because the connection to a server that is frozen, or whose machine is gone, looks open for a long time.
  */
 export function warnOfOutages(nc: Pick<NatsConnection, 'flush' | 'getServer'>): () => void {

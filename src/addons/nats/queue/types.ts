@@ -1,6 +1,8 @@
-import type { ConnectionOptions, MsgHdrs, NatsConnection } from '@nats-io/transport-node';
-import type { Outcome } from '../../base/contract/outcome.js';
-import type { Scheduler } from '../../base/contract/scheduler.js';
+import type { MsgHdrs } from '@nats-io/transport-node';
+import type { Observable } from 'rxjs';
+import type { Outcome } from '../../../base/contract/outcome.js';
+import type { Scheduler } from '../../../base/contract/scheduler.js';
+import type { NatsOptions } from '../options.js';
 
 /** How a task becomes the body of a message, and back. Both functions are synchronous. A `Packr` of msgpackr fits. */
 export interface QueueCodec<T> {
@@ -11,18 +13,7 @@ export interface QueueCodec<T> {
 }
 
 /** Options of `openNatsQueue`. An option given as `undefined` means its default. */
-export interface NatsQueueOptions<T = unknown> {
-  /**
-   * The NATS server:
-   * - an address, or the comma-separated addresses of a cluster. The first may include a login: `nats://user:password@…`;
-   * - options for `connect` of `@nats-io/transport-node`;
-   * - an open connection, which stays open. Set its `maxReconnectAttempts` to -1, or the client gives up after ten attempts.
-   */
-  readonly connection: string | ConnectionOptions | NatsConnection;
-  /** Name of the queue: up to 64 letters, digits and `-`. */
-  readonly name: string;
-  /** Number of servers in the cluster that keep a copy: 1, 3 or 5. It applies when the streams are created. Default 1. */
-  readonly replicas?: number | undefined;
+export interface NatsQueueOptions<T = unknown> extends NatsOptions {
   /** Milliseconds after which the tasks of a silent process go to others, from 500. It does not limit how long a task runs, and applies when the consumer is created. Default 10,000. */
   readonly ackWait?: number | undefined;
   /** The delivery from which on a task runs alone in its stream, a whole number from 2. If that process dies too, or a function such as `processResult` throws, the task becomes a dead letter. A drain or a cancellation never makes one. Default 5. */
@@ -103,7 +94,7 @@ export interface NatsQueue<T> extends AsyncDisposable {
     options?: { readonly id?: string | undefined; readonly signal?: AbortSignal | undefined },
   ): Promise<void>;
   /** Adds tasks, up to 256 at a time. Resolves with their number once all are stored. After an error it rejects, and asks for no more. A task that it had asked for is still sent. */
-  addAll(tasks: Iterable<T> | AsyncIterable<T>): Promise<number>;
+  addAll(tasks: Iterable<T> | AsyncIterable<T> | Observable<T>): Promise<number>;
   /** Returns options for `workerPool` or `solve`. Nothing is fetched before the pool starts. */
   consume(options?: ConsumeOptions): QueueConsumer<T>;
   /** Asks the server how many messages it has. */

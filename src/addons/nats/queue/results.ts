@@ -1,25 +1,20 @@
-import type { Ticket } from '../../base/contract/pipeline.js';
-import { dropHeld, emitHeld, Held } from '../../base/interop/held.js';
-import { isThenable } from '../../base/interop/is-thenable.js';
-import type { JournalSession, ResultConsumer, StreamDefinition } from '../../pool/extension.js';
+import type { OpenSource } from '../../../base/contract/source.js';
+import { dropHeld, emitHeld, Held } from '../../../base/interop/held.js';
+import { isThenable } from '../../../base/interop/is-thenable.js';
+import type { JournalSession, ResultConsumer, StreamDefinition } from '../../../pool/extension.js';
+import { Message } from './delivery.js';
 
-/**
- * Returns a run whose results carry a ticket of their task, as those of a journal do. So the queue learns when the
- * consumer is done with a result, or has dropped it.
- */
-export function ticketedRun(
-  { open, options }: StreamDefinition,
-  ticketOf: (task: unknown) => Ticket | undefined,
-): JournalSession {
+/** Attaches a ticket to each result, from which the queue learns that the consumer has processed or dropped it. */
+export function trackResults(open: OpenSource<unknown>, options: StreamDefinition['options']): JournalSession {
   /** Results that have not reached the consumer or its buffer. */
-  const underWay = new Set<unknown>();
+  const inTransit = new Set<unknown>();
   let isOver = false;
   const hold = (value: unknown, task: unknown): unknown => {
-    const ticket = ticketOf(task);
-    if (!ticket) return value;
-    const held = new Held(value, ticket);
+    // Without the `payload` option, a solver may add child tasks, which are not messages.
+    if (!(task instanceof Message)) return value;
+    const held = new Held(value, Message.deliveryOf(task).claim.join(undefined));
     if (isOver) return dropHeld(held);
-    underWay.add(held);
+    inTransit.add(held);
     return held;
   };
   const processResult = (result: unknown, task: unknown): unknown => {
@@ -29,16 +24,15 @@ export function ticketedRun(
   };
   return {
     open,
-    join: () => undefined,
     sink(make, target, events) {
       if (target.wanted === 'outcomes' || !options.onOutcome) return make(target, options, events);
-      const sink = make(ticketed(target, underWay), { ...options, processResult }, events);
+      const sink = make(ticketed(target, inTransit), { ...options, processResult }, events);
       const finish = sink.finish.bind(sink);
       sink.finish = (done) =>
         finish(() => {
           isOver = true;
-          underWay.forEach(dropHeld);
-          underWay.clear();
+          inTransit.forEach(dropHeld);
+          inTransit.clear();
           done();
         });
       return sink;
@@ -46,7 +40,7 @@ export function ticketedRun(
   };
 }
 
-function ticketed(target: Exclude<ResultConsumer, { wanted: 'outcomes' }>, underWay: Set<unknown>): ResultConsumer {
+function ticketed(target: Exclude<ResultConsumer, { wanted: 'outcomes' }>, inTransit: Set<unknown>): ResultConsumer {
   if (target.wanted === 'pulled values') {
     const loop = target.consumer;
     return {
@@ -55,7 +49,7 @@ function ticketed(target: Exclude<ResultConsumer, { wanted: 'outcomes' }>, under
         attach: (buffer) => loop.attach(Object.assign(buffer, { holds: true })),
         arrived: () => loop.arrived(),
         skips(held) {
-          underWay.delete(held);
+          inTransit.delete(held);
           return false;
         },
       },
@@ -70,10 +64,10 @@ function ticketed(target: Exclude<ResultConsumer, { wanted: 'outcomes' }>, under
         return consumer.closed;
       },
       outlet,
-      // After an error, what waits goes back to the queue and not to a stage that would drop it.
+      // After an error, buffered results go back to the queue instead of to a stage that would drop them.
       keep: (held) => held,
       next(held) {
-        underWay.delete(held);
+        inTransit.delete(held);
         emitHeld(held, outlet, consumer);
       },
     },

@@ -1,0 +1,156 @@
+import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
+import { jetstream, jetstreamManager } from '#nats-jetstream';
+import { warn } from '#platform';
+import { describeThrown } from '../../base/errors/describe-thrown.js';
+import { RearguardError } from '../../base/errors/error-classes.js';
+import { onAbort } from '../../base/interop/abort-listeners.js';
+import { dial, silentConnections, switchServer, warnOfOutages } from './connect.js';
+import { ConnectionError } from './errors.js';
+import type { NatsOptions } from './options.js';
+import { checkServerVersion } from './server-version.js';
+
+export const REQUEST_TIMEOUT_MS = 3_000;
+const RETRY_DELAY_MS = 250;
+const WARN_AFTER_MS = 3_000;
+const SWITCH_SERVER_AFTER_MS = 6_000;
+const FLUSH_TIMEOUT_MS = 2_000;
+
+/** A JetStream error that is temporary, although it has the status of a bad request. */
+const NO_PEERS = 10_005;
+/** A JetStream error that is permanent, although it has the status of a server error. */
+const NOT_CLUSTERED = 10_074;
+
+export interface Clients {
+  readonly nc: NatsConnection;
+  readonly js: JetStreamClient;
+  readonly jsm: JetStreamManager;
+}
+
+/** An idempotent operation on the server. */
+export type Operation<V> = (clients: Clients, isRetry: boolean) => Promise<V>;
+
+/** A connection to JetStream that opens on first use, retries failed requests, and warns while they take long. */
+export class Connection {
+  /** What it is used for, in messages: `the queue jobs`. */
+  readonly label: string;
+  private readonly target: NatsOptions['connection'];
+  private readonly closed = new AbortController();
+  /** Aborted by `close`. */
+  readonly signal: AbortSignal = this.closed.signal;
+  private clients: Promise<Clients> | undefined;
+  private nc: NatsConnection | undefined;
+  private stopWarning: (() => void) | undefined;
+  private succeededAt = 0;
+  private switchedAt = 0;
+  private warnedAt = -1;
+
+  constructor(target: NatsOptions['connection'], label: string) {
+    this.target = target;
+    this.label = label;
+  }
+
+  /**
+   * Runs `operation` until it succeeds. `action` goes before the label in messages: `add a task to`.
+   *
+   * @throws ConnectionError if a retry cannot help, or the reason of `signal` or `close`.
+   */
+  async request<V>(action: string, operation: Operation<V>, signal: AbortSignal = this.signal): Promise<V> {
+    const throwIfAborted = (): void => {
+      this.signal.throwIfAborted();
+      signal.throwIfAborted();
+    };
+    throwIfAborted();
+    this.clients ??= this.connect();
+    const clients = await (this.nc ? this.clients : unlessAborted(this.clients, signal));
+    const startedAt = performance.now();
+    for (let isRetry = false; ; isRetry = true) {
+      try {
+        const result = await operation(clients, isRetry);
+        this.succeededAt = performance.now();
+        return result;
+      } catch (cause) {
+        throwIfAborted();
+        if (cause instanceof RearguardError || cause instanceof RangeError) throw cause;
+        if (isPermanent(cause, clients.nc)) {
+          const message = `cannot ${action} ${this.label}: ${describeThrown(cause)}${inboxHint(cause)}`;
+          throw new ConnectionError(message, { cause });
+        }
+        this.onFailure(action, cause as Error, startedAt, clients.nc);
+      }
+      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
+      throwIfAborted();
+    }
+  }
+
+  /** Resolves when the server has received everything that was sent, or after a timeout. Never rejects. */
+  flush(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, FLUSH_TIMEOUT_MS);
+      const done = (): void => resolve(clearTimeout(timer));
+      Promise.resolve(this.nc?.flush()).then(done, done);
+    });
+  }
+
+  /** Rejects pending and future requests with `reason`. A connection that the user has opened stays open. */
+  async close(reason: Error): Promise<void> {
+    this.closed.abort(reason);
+    await this.clients?.catch(() => undefined);
+    this.stopWarning?.();
+    await this.flush();
+    if (this.nc !== this.target) await this.nc?.close();
+  }
+
+  private async connect(): Promise<Clients> {
+    const { target } = this;
+    try {
+      const nc = isConnection(target) ? target : await dial(target, `rearguard: ${this.label}`, this.signal);
+      this.nc = nc;
+      if (nc === target) this.stopWarning = warnOfOutages(nc);
+      const { info } = nc;
+      if (info) checkServerVersion(info.version, nc.getServer());
+      if (info && !info.jetstream && !info.cluster && !('domain' in info))
+        throw new ConnectionError(`the NATS server at ${nc.getServer()} has no JetStream: start it with --jetstream`);
+      const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false });
+      return { nc, jsm, js: jetstream(nc, { timeout: REQUEST_TIMEOUT_MS }) };
+    } catch (error) {
+      this.signal.throwIfAborted();
+      // Let the next request try to connect again.
+      if (!this.nc) this.clients = undefined;
+      throw error;
+    }
+  }
+
+  private onFailure(action: string, { name, message }: Error, startedAt: number, nc: NatsConnection): void {
+    const now = performance.now();
+    if (now - startedAt >= WARN_AFTER_MS && this.warnedAt < startedAt && !silentConnections.has(nc)) {
+      this.warnedAt = now;
+      const reason = name === 'JetStreamNotEnabled' ? 'JetStream does not answer' : message;
+      warn(`waiting to ${action} ${this.label} at ${nc.getServer()}: ${reason}`);
+    }
+    // A server that is cut off from its cluster still answers pings, so the client would never leave it.
+    const isStuck = now - Math.max(startedAt, this.succeededAt, this.switchedAt) >= SWITCH_SERVER_AFTER_MS;
+    if (!isStuck || nc === this.target || (name === 'JetStreamApiError' && !nc.info?.cluster)) return;
+    this.switchedAt = now;
+    switchServer(nc);
+  }
+}
+
+const isConnection = (target: NatsOptions['connection']): target is NatsConnection =>
+  typeof target === 'object' && 'publish' in target && typeof target.publish === 'function';
+
+const inboxHint = (error: unknown): string =>
+  /permissions violation for subscription/i.test((error as Error).message)
+    ? '; set inboxPrefix of the connection to a prefix that this user may subscribe to'
+    : '';
+
+function isPermanent(error: unknown, nc: NatsConnection): boolean {
+  const { name, message, status, code } = error as Error & { status?: number; code?: number };
+  if (nc.isClosed() || nc.isDraining() || /permissions violation|not enabled for account/i.test(message)) return true;
+  if (name === 'JetStreamApiError') return code === NOT_CLUSTERED || (status === 400 && code !== NO_PEERS);
+  return name === 'InvalidArgumentError' || error instanceof TypeError;
+}
+
+/** Settles as `promise` does, or rejects as soon as `signal` is aborted. */
+export const unlessAborted = <V>(promise: Promise<V>, signal: AbortSignal): Promise<V> =>
+  new Promise((resolve, reject) => void promise.then(resolve, reject).finally(onAbort(signal, reject)));

@@ -1,0 +1,220 @@
+import type { ConsumerInfo } from '@nats-io/jetstream';
+import type { Msg } from '@nats-io/transport-node';
+import { onAbort } from '../../base/interop/abort-listeners.js';
+import { Backoff } from './backoff.js';
+import type { Clients, Connection, Operation } from './connection.js';
+import { ACK, Lease } from './lease.js';
+import { PullSubscription } from './pull.js';
+import { NANOS_PER_MS } from './streams.js';
+
+/** A pull request cannot be withdrawn, so it is short while demand is changing, and gets longer while nothing arrives. */
+const MIN_FETCH_MS = 50;
+export const MAX_FETCH_MS = 1_000;
+/** Demand can rise without notice, for example when the pool is resized. */
+const POLL_INTERVAL_MS = 50;
+export const PACE_WINDOW_MS = 100;
+const HEARTBEATS_PER_ACK_WAIT = 4;
+
+export interface FetchHandlers {
+  /** Ensures that the stream and its consumer exist. Called at the start and after each failed request. */
+  setup(clients: Clients): Promise<ConsumerInfo>;
+  /** Returns the number of messages that are wanted now. */
+  demand(): number;
+  /** Takes messages that arrived together, each of which must get an `ack` or a `nak`. Not called after `stop`. */
+  receive(leases: Lease[]): void;
+  /**
+   * Called regularly while no fetch is open, so that a message that is returned here goes to another process.
+   * `hasExpired` is true after a fetch for which the server had too few messages.
+   */
+  betweenFetches?(hasExpired: boolean): Promise<void> | void;
+}
+
+/** Fetches messages from a JetStream consumer on demand, and keeps their leases alive until they are settled. */
+export class FetchLoop {
+  /** Resolves once the consumer exists, or settles like `done` if the loop ends first. */
+  readonly ready: Promise<void>;
+  /** Resolves after `stop`, once no fetch is open. Rejects on a permanent error, or if the connection is closed. */
+  readonly done: Promise<void>;
+  readonly backoff: Backoff;
+  /** The total size of the unsettled messages. */
+  heldBytes = 0;
+  private readonly connection: Connection;
+  private readonly handlers: FetchHandlers;
+  private readonly stopped = new AbortController();
+  private readonly leases = new Map<string, Lease>();
+  private readonly arrived: Lease[] = [];
+  private readonly ackTimes: number[] = [];
+  /** Replies that wait for the last fetch to end. Undefined once it has. */
+  private deferredNaks: (() => void)[] | undefined = [];
+  private failure: { readonly error: unknown } | undefined;
+  private consumer!: ConsumerInfo;
+  private subscription: PullSubscription | undefined;
+  private heartbeat: NodeJS.Timeout | undefined;
+  private deliverySequence = 0;
+  private fetchMs = MIN_FETCH_MS;
+  private resume: (() => void) | undefined;
+
+  constructor(connection: Connection, handlers: FetchHandlers) {
+    this.connection = connection;
+    this.handlers = handlers;
+    this.backoff = new Backoff(connection.label);
+    const started = connection.request('consume', (clients) => this.setup(clients), this.stopped.signal);
+    this.done = this.run(started);
+    this.ready = started.catch(() => this.done);
+    // The same error is reported by `done`, so nobody has to await `ready`.
+    this.ready.catch(() => undefined);
+  }
+
+  get isStopped(): boolean {
+    return this.stopped.signal.aborted;
+  }
+
+  /** The number of unsettled messages. */
+  get held(): number {
+    return this.leases.size;
+  }
+
+  /** The number of messages that were acknowledged in the last `PACE_WINDOW_MS`. */
+  get recentAcks(): number {
+    this.forgetOldAcks();
+    return this.ackTimes.length;
+  }
+
+  /** The consumer's `ack_wait` in milliseconds. Available once the loop is ready. */
+  get ackWait(): number {
+    return (this.consumer.config.ack_wait as number) / NANOS_PER_MS;
+  }
+
+  /** Asks the server for the state of the consumer, which covers all processes. */
+  info(): Promise<ConsumerInfo> {
+    return this.request(({ jsm }) => jsm.consumers.info(this.consumer.stream_name, this.consumer.name));
+  }
+
+  /** Signals that demand may have risen. */
+  wake(): void {
+    this.resume?.();
+    this.resume = undefined;
+  }
+
+  /** Stops fetching. Messages that still arrive are returned, and existing leases remain valid. */
+  stop(): void {
+    this.stopped.abort();
+    this.wake();
+  }
+
+  private fail(error: unknown): void {
+    if (!this.isStopped) this.failure = { error };
+    this.stop();
+  }
+
+  private async run(started: Promise<void>): Promise<void> {
+    const stopListening = onAbort(this.connection.signal, (reason) => this.fail(reason));
+    const poll = setInterval(() => this.wake(), POLL_INTERVAL_MS);
+    try {
+      await started;
+      while (!this.isStopped) {
+        let hasExpired = false;
+        if (this.demand() > 0) hasExpired = await this.request(() => this.fetch());
+        else await new Promise<void>((resolve) => (this.resume = resolve));
+        this.forgetOldAcks();
+        if (!this.isStopped) await this.handlers.betweenFetches?.(hasExpired);
+      }
+    } catch (error) {
+      this.fail(error);
+    }
+    stopListening();
+    clearInterval(poll);
+    this.subscription?.close();
+    for (const nak of this.deferredNaks ?? []) nak();
+    this.deferredNaks = undefined;
+    if (this.failure) throw this.failure.error;
+  }
+
+  private request<V>(operation: Operation<V>): Promise<V> {
+    const withConsumer: Operation<V> = async (clients, isRetry) => {
+      if (isRetry) await this.setup(clients);
+      return operation(clients, isRetry);
+    };
+    return this.connection.request('consume', withConsumer, this.stopped.signal);
+  }
+
+  private async setup(clients: Clients): Promise<void> {
+    const consumer = await this.handlers.setup(clients);
+    this.consumer = consumer;
+    this.deliverySequence = consumer.delivered.consumer_seq;
+    if (consumer.num_waiting > 0 || consumer.num_ack_pending > this.held) this.backoff.sawPeer();
+    this.subscription ??= new PullSubscription(
+      clients.nc,
+      consumer,
+      (message) => this.onMessage(message),
+      (error) => this.fail(error),
+    );
+    // The server may have missed heartbeats, and a recreated consumer may have another `ack_wait`.
+    this.sendHeartbeats();
+    this.scheduleHeartbeats();
+  }
+
+  private demand(): number {
+    return this.isStopped ? 0 : Math.floor(Math.min(this.handlers.demand(), this.backoff.limit));
+  }
+
+  private async fetch(): Promise<boolean> {
+    const count = this.demand();
+    const { fetchMs } = this;
+    this.fetchMs = Math.min(2 * fetchMs, MAX_FETCH_MS);
+    return count > 0 && (this.subscription as PullSubscription).pull(this.consumer, count, fetchMs);
+  }
+
+  private onMessage(message: Msg): void {
+    const lease = new Lease(message, this.settle);
+    // The deliveries in a gap went to other processes.
+    if (lease.deliverySequence > this.deliverySequence + 1) this.backoff.sawPeer();
+    this.deliverySequence = lease.deliverySequence;
+    // After an outage, the server may redeliver a message that is still being processed here.
+    const existing = this.leases.get(lease.id);
+    if (existing) {
+      existing.message = message;
+      return;
+    }
+    this.leases.set(lease.id, lease);
+    this.heldBytes += lease.data.length;
+    if (this.held === 1) this.scheduleHeartbeats();
+    if (this.arrived.push(lease) === 1) queueMicrotask(() => this.deliver());
+  }
+
+  private deliver(): void {
+    const leases = this.arrived.splice(0);
+    this.fetchMs = MIN_FETCH_MS;
+    this.backoff.received();
+    if (this.isStopped) for (const lease of leases) lease.nak();
+    else this.handlers.receive(leases);
+  }
+
+  private readonly settle = (lease: Lease, reply: string): void => {
+    if (this.leases.get(lease.id) !== lease) return;
+    this.leases.delete(lease.id);
+    this.heldBytes -= lease.data.length;
+    if (this.held === 0) clearInterval(this.heartbeat);
+    if (reply === ACK) this.ackTimes.push(performance.now());
+    // A message that is returned while the last fetch is open would come straight back.
+    if (reply !== ACK && this.isStopped && this.deferredNaks) this.deferredNaks.push(() => lease.send(reply));
+    else lease.send(reply);
+    this.wake();
+  };
+
+  private scheduleHeartbeats(): void {
+    clearInterval(this.heartbeat);
+    if (this.held === 0) return;
+    this.heartbeat = setInterval(() => this.sendHeartbeats(), this.ackWait / HEARTBEATS_PER_ACK_WAIT).unref();
+  }
+
+  private sendHeartbeats(): void {
+    for (const lease of this.leases.values()) lease.working();
+  }
+
+  private forgetOldAcks(): void {
+    const cutoff = performance.now() - PACE_WINDOW_MS;
+    const firstRecent = this.ackTimes.findIndex((time) => time > cutoff);
+    this.ackTimes.splice(0, firstRecent < 0 ? Infinity : firstRecent);
+  }
+}

@@ -1,0 +1,50 @@
+import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
+import { OptionError } from '../../base/errors/error-classes.js';
+import { isRecord, LONGEST_MS, need, or, type Rule, type Rules, refusal } from '../../platform/option-rules.js';
+
+/** The options that identify a queue on a NATS server. */
+export interface NatsOptions {
+  /**
+   * The NATS server:
+   * - an address, or the comma-separated addresses of a cluster. The first may include a login: `nats://user:password@…`;
+   * - options for `connect` of `@nats-io/transport-node`;
+   * - an open connection, which stays open. Set its `maxReconnectAttempts` to -1, or the client gives up after ten attempts.
+   */
+  readonly connection: string | ConnectionOptions | NatsConnection;
+  /** Name of the queue: up to 64 letters, digits and `-`. */
+  readonly name: string;
+  /** Number of servers in the cluster that keep a copy: 1, 3 or 5. It applies when the streams are created. Default 1. */
+  readonly replicas?: number | undefined;
+}
+
+/** Consumers send several heartbeats per `ackWait`, so a shorter one would not be reliable. */
+const MIN_ACK_WAIT_MS = 500;
+
+export const ackWaitRule: Rule<number> = need(
+  `a number of milliseconds from ${MIN_ACK_WAIT_MS}, up to ${LONGEST_MS}`,
+  (given) => typeof given === 'number' && given >= MIN_ACK_WAIT_MS && given <= LONGEST_MS,
+);
+
+const connectionRule: Rule<NatsOptions['connection']> = (given, option) => {
+  if (typeof given === 'string' && given !== '') return given;
+  if (isRecord(given)) return given;
+  const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
+  throw given === undefined
+    ? new OptionError(option, given, `${option} is missing: give ${what}`)
+    : refusal(option, given, what);
+};
+
+const nameRule: Rule<string> = (given, option) => {
+  if (typeof given === 'string' && /^[A-Za-z0-9-]{1,64}$/.test(given)) return given;
+  if (given === undefined) throw new OptionError(option, given, `${option} is missing: give the queue a name`);
+  throw refusal(option, given, 'a name of letters, digits and "-", up to 64');
+};
+
+export const natsRules = (): Rules<NatsOptions & { readonly replicas: number }> => ({
+  connection: connectionRule,
+  name: nameRule,
+  replicas: or(
+    need<number>('1, 3 or 5', (count) => [1, 3, 5].includes(count)),
+    1,
+  ),
+});

@@ -1,0 +1,356 @@
+import { warn } from '#platform';
+import type { Outcome } from '../../../base/contract/outcome.js';
+import type { ConsumerFailure, Producer } from '../../../base/contract/pipeline.js';
+import type { Broker, Source, SourceSink, SourceStartOptions, Stage } from '../../../base/contract/source.js';
+import { RearguardError } from '../../../base/errors/error-classes.js';
+import { originalError } from '../../../base/errors/original-error.js';
+import { isAbortError } from '../../../base/interop/abort-listeners.js';
+import type { StreamDefinition } from '../../../pool/extension.js';
+import { FetchLoop, PACE_WINDOW_MS } from '../fetch-loop.js';
+import type { Lease } from '../lease.js';
+import { CONSUMER_LOST, deadLetterWarner, type LetterError, toLetterError } from './dead-letters.js';
+import { Delivery, Message, onOutcome } from './delivery.js';
+import type { QueueStore } from './store.js';
+import type { ConsumeOptions } from './types.js';
+
+/** Prefetching more than this gains no throughput, and keeps tasks from other consumers. */
+const MAX_PREFETCH = 256;
+const MAX_PREFETCH_BYTES = 8 * 2 ** 20;
+const MAX_PENDING_REQUESTS = 16;
+
+const MISSING_ON_OUTCOME =
+  'tasks of a queue are done but not acknowledged: the pool needs the onOutcome of consume(). If you pass your own, call that of the queue from it';
+
+export interface SourceContext {
+  readonly store: QueueStore;
+  /** The sources that still need the connection. */
+  readonly sources: Set<QueueSource>;
+  readonly options: ConsumeOptions;
+  /** The options of the pool's stream. They are unknown if a journal is between the queue and the pool. */
+  readonly streamOptions: StreamDefinition['options'] | undefined;
+}
+
+/**
+ * Feeds one stream of a pool from the queue. A delivery is first `waiting`, then `solving` in the pool, then
+ * `consuming` while its results are downstream, and is finally acknowledged, requeued or made a dead letter.
+ *
+ * A high delivery count does not prove that a task is at fault, because a crash redelivers its neighbours too. A suspect
+ * therefore runs alone, and becomes a dead letter only if that fails as well.
+ */
+export class QueueSource implements Source, Broker {
+  readonly dropped = 0;
+  readonly broker: Broker | undefined;
+  private readonly context: SourceContext;
+  private readonly sink: SourceSink<unknown>;
+  private readonly stage: Stage | undefined;
+  private readonly stopTimeout: number;
+  private readonly loop: FetchLoop;
+  private readonly warnOfDeadLetter: (lease: Lease, error: LetterError) => void;
+  private readonly waiting: Delivery[] = [];
+  private readonly solving = new Set<Delivery>();
+  private readonly consuming = new Set<Delivery>();
+  /** The fetch loop, and the requests to the store that are in flight. */
+  private readonly pending = new Set<Promise<void>>();
+  /** The suspect that is running alone. */
+  private isolated: Delivery | undefined;
+  private isClosed = false;
+  private credits = 0;
+  private receivedAt = 0;
+  private rebalancedAt = 0;
+  private solvedAt = 0;
+  private lastRunTime = 0;
+  private isOnOutcomeChecked = false;
+  private isDispatchScheduled = false;
+  private readonly onIdle: (() => void)[] = [];
+
+  constructor(
+    context: SourceContext,
+    sink: SourceSink<unknown>,
+    { stage, stopTimeout = 5_000 }: Partial<SourceStartOptions> = {},
+  ) {
+    const { store, sources, streamOptions } = context;
+    this.broker = streamOptions?.payload && !streamOptions.ordered ? this : undefined;
+    this.context = context;
+    this.sink = sink;
+    this.stage = stage;
+    this.stopTimeout = stopTimeout;
+    this.warnOfDeadLetter = deadLetterWarner(store.options.name);
+    this.loop = new FetchLoop(store.connection, {
+      setup: (clients) => store.ensureConsumer(clients),
+      demand: () => this.demand(),
+      receive: (leases) => this.receive(leases),
+      betweenFetches: (hasExpired) => this.betweenFetches(hasExpired),
+    });
+    sources.add(this);
+    this.track(this.loop.done);
+  }
+
+  request(count: number): void {
+    this.credits += count;
+    this.scheduleDispatch();
+  }
+
+  readonly revokeCredits = (): number => {
+    const { credits } = this;
+    this.credits = 0;
+    return credits;
+  };
+
+  close(): void {
+    this.isClosed = true;
+    this.loop.stop();
+    for (const { lease } of this.waiting.splice(0)) lease.nak();
+  }
+
+  /** Results that are still downstream are not awaited, because an operator may keep them until the stream ends. */
+  get released(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => {
+        for (const delivery of this.solving) this.settle(delivery, delivery.requeue());
+        resolve();
+      }, this.stopTimeout);
+      this.onIdle.push(() => void this.context.store.connection.flush().then(() => resolve(clearTimeout(timer))));
+      this.scheduleDispatch();
+    });
+  }
+
+  /** Ends the stream with `reason`, and resolves once its tasks are back in the queue. */
+  cancel(reason: Error): Promise<void> {
+    if (this.loop.held > 0) this.stage?.cancel(reason);
+    this.fail(reason);
+    for (const delivery of this.consuming) this.onConsumed(delivery, false, undefined);
+    return this.released;
+  }
+
+  earlierAttempts(task: unknown): number {
+    return Message.deliveryOf(task).history.attempts;
+  }
+
+  redeliver(task: unknown, attempts: number, delay: number | undefined, error: unknown): boolean {
+    const { backoff } = this.loop;
+    const { key, retry } = this.context.streamOptions ?? {};
+    // A retry through the server would let later tasks with the same key overtake this one.
+    const isRetry = delay !== undefined && (!key || backoff.isUnhealthy);
+    // A failure on a machine where everything fails says little about the task.
+    const isInconclusive = !retry && attempts === 1 && backoff.isUnhealthy;
+    if (!isRetry && !isInconclusive) return false;
+    backoff.failed(error);
+    const delivery = Message.deliveryOf(task);
+    this.settle(delivery, delivery.retry(attempts, delay ?? 0));
+    return true;
+  }
+
+  takeBack(tasks: readonly unknown[]): void {
+    for (const delivery of tasks.map(Message.deliveryOf)) this.settle(delivery, delivery.handOff());
+  }
+
+  onOutcome(delivery: Delivery, outcome: Outcome<unknown, unknown>): Promise<void> | undefined {
+    this.isOnOutcomeChecked = true;
+    if (!this.solving.has(delivery)) return undefined;
+    this.lastRunTime = outcome.ranMs;
+    if (outcome.status === 'failed') return this.onFailed(delivery, originalError(outcome.error));
+    if (outcome.status === 'cancelled' && delivery === this.isolated && this.isCallbackError(outcome.reason))
+      return this.reject(delivery, toLetterError(outcome.reason));
+    if (outcome.status === 'done') this.loop.backoff.succeeded();
+    this.solvedAt = performance.now();
+    this.solving.delete(delivery);
+    this.consuming.add(delivery);
+    delivery.claim.release(outcome.status === 'done');
+    this.scheduleDispatch();
+    return undefined;
+  }
+
+  onConsumed(delivery: Delivery, isDone: boolean, failure: ConsumerFailure | undefined): void {
+    if (!this.consuming.has(delivery)) return;
+    if (isDone || !failure) return void this.settle(delivery, isDone ? delivery.ack() : delivery.requeue());
+    const consumerFailures = delivery.history.consumerFailures + 1;
+    // A loop that throws cannot be told from one that breaks, so it has to be left at the same task repeatedly.
+    const isProven = delivery === this.isolated && !isAbortError(failure.error);
+    if (isProven || consumerFailures >= this.maxDeliveries) this.reject(delivery, toLetterError(failure.error));
+    else this.settle(delivery, delivery.requeue({ consumerFailures }));
+  }
+
+  private get maxDeliveries(): number {
+    return this.context.store.options.maxDeliveries;
+  }
+
+  /** Whether a cancellation was caused by a callback such as `key` or `processResult`, and not by a shutdown. */
+  private isCallbackError(reason: unknown): boolean {
+    return !(this.stage?.isAborted || isAbortError(reason) || reason instanceof RearguardError);
+  }
+
+  /** Asks for a task per free slot, plus as many short tasks as were recently acknowledged. */
+  private demand(): number {
+    if (this.isolated || this.waiting.length > 0 || this.pending.size > MAX_PENDING_REQUESTS) return 0;
+    const { vacancies = 0, backlog = 0 } = this.stage ?? {};
+    // An operator such as `bufferCount` acknowledges in bursts, so the results that it has collected count as well.
+    const pace = Math.max(this.loop.recentAcks, this.consuming.size - backlog);
+    const shouldPrefetch = this.lastRunTime < PACE_WINDOW_MS && this.loop.heldBytes < MAX_PREFETCH_BYTES;
+    const count = Math.min(this.credits, vacancies - backlog + (shouldPrefetch ? Math.min(pace, MAX_PREFETCH) : 0));
+    // While the workers have enough to do, a few large fetches cost less than many small ones.
+    return 2 * count < -vacancies ? 0 : count;
+  }
+
+  private receive(leases: readonly Lease[]): void {
+    this.receivedAt = performance.now();
+    for (const lease of leases) {
+      const delivery = new Delivery(lease, this.context.store, this);
+      this.waiting.push(delivery);
+      if (!delivery.isLoaded) this.track(delivery.load());
+    }
+    this.dispatch();
+  }
+
+  private async betweenFetches(hasExpired: boolean): Promise<void> {
+    if (!this.isOnOutcomeChecked && this.stage?.hasOutcomesTaken) {
+      this.isOnOutcomeChecked = true;
+      warn(MISSING_ON_OUTCOME);
+    }
+    this.dispatch();
+    await this.rebalance();
+    if (!hasExpired || !this.context.options.untilEmpty || !(await this.isQueueEmpty()) || this.isClosed) return;
+    this.close();
+    this.sink.end();
+  }
+
+  /** Returns unstarted tasks if the pace has dropped since they were fetched, and another consumer could run them. */
+  private async rebalance(): Promise<void> {
+    const now = performance.now();
+    if (this.isolated || now - Math.max(this.receivedAt, this.rebalancedAt) < PACE_WINDOW_MS) return;
+    const surplus = this.waiting.length - (this.stage?.vacancies ?? 0);
+    if (surplus <= 2 * this.loop.recentAcks) return;
+    this.rebalancedAt = now;
+    if (!this.loop.backoff.hasPeers && (await this.loop.info()).num_waiting === 0) return;
+    this.stage?.returnQueued?.();
+    for (const delivery of this.waiting.splice(0)) this.settle(delivery, delivery.handOff());
+  }
+
+  private async isQueueEmpty(): Promise<boolean> {
+    if (this.loop.held > this.consuming.size) return false;
+    const { num_pending, num_ack_pending } = await this.loop.info();
+    // Two consumers whose operators keep results until the end would otherwise wait for each other.
+    const isDeadlocked = this.consuming.size > 0 && performance.now() - this.receivedAt > this.loop.ackWait;
+    return num_pending === 0 && (num_ack_pending <= this.consuming.size || isDeadlocked);
+  }
+
+  private scheduleDispatch(): void {
+    if (this.isDispatchScheduled) return;
+    this.isDispatchScheduled = true;
+    process.nextTick(() => {
+      this.isDispatchScheduled = false;
+      this.dispatch();
+      this.loop.wake();
+      if (this.pending.size + this.solving.size > 0) return;
+      for (const callback of this.onIdle.splice(0)) callback();
+      if (this.consuming.size === 0) this.context.sources.delete(this);
+    });
+  }
+
+  /** Passes waiting deliveries to the pool in order, as far as the credits reach. */
+  private dispatch(): void {
+    this.endStalledIsolation();
+    const batch: Delivery[] = [];
+    while (!this.isolated && batch.length < this.credits) {
+      const delivery = this.waiting[0];
+      if (!delivery?.isLoaded || (delivery.isSuspect && (this.solving.size > 0 || this.isConsumerBusy))) break;
+      this.waiting.shift();
+      this.solving.add(delivery);
+      if (delivery.isSuspect) this.track(this.runAlone(delivery));
+      else batch.push(delivery);
+    }
+    this.emit(batch);
+  }
+
+  private emit(deliveries: readonly Delivery[]): void {
+    const messages: Message[] = [];
+    for (const delivery of deliveries) {
+      try {
+        messages.push(new Message(this.context.store.options.codec.decode(delivery.lease.data), delivery));
+      } catch (error) {
+        this.reject(delivery, toLetterError(error));
+      }
+    }
+    this.credits -= messages.length;
+    if (messages.length > 0) this.sink.next(messages);
+  }
+
+  private async runAlone(delivery: Delivery): Promise<void> {
+    this.isolated = delivery;
+    const { isRunningAlone, consumerFailures } = delivery.history;
+    if (isRunningAlone || consumerFailures >= this.maxDeliveries) return this.reject(delivery, CONSUMER_LOST);
+    await this.track(delivery.record({ isRunningAlone: true }));
+    if (this.isClosed) this.settle(delivery, delivery.requeue());
+    else this.emit([delivery]);
+  }
+
+  /** Whether results are downstream, and can be expected to be processed without further input. */
+  private get isConsumerBusy(): boolean {
+    if (this.consuming.size === 0 || isBuffering(this.stage?.outlet)) return false;
+    return performance.now() - this.solvedAt < this.loop.ackWait;
+  }
+
+  /** If the suspect's result waits for more results, others must run. A crash then counts as only one failure. */
+  private endStalledIsolation(): void {
+    const { isolated } = this;
+    if (!isolated || !this.consuming.has(isolated) || this.isConsumerBusy) return;
+    this.isolated = undefined;
+    this.track(isolated.record({ consumerFailures: isolated.history.consumerFailures + 1 }));
+  }
+
+  private onFailed(delivery: Delivery, thrown: unknown): Promise<void> | undefined {
+    const { streamOptions } = this.context;
+    const error = toLetterError(thrown);
+    const hasHandler = streamOptions && (streamOptions.deadLetters || streamOptions.onOutcome !== onOutcome);
+    if (!hasHandler) this.warnOfDeadLetter(delivery.lease, error);
+    this.loop.backoff.failed(thrown);
+    return this.settle(delivery, delivery.deadLetter(error));
+  }
+
+  /** Makes a dead letter of a task that the pool does not report as failed. */
+  private reject(delivery: Delivery, error: LetterError): Promise<void> | undefined {
+    const { options } = this.context;
+    const { lease } = delivery;
+    const report = (): void =>
+      options.onRejected
+        ? options.onRejected({ bytes: lease.data, error, deliveries: lease.deliveries })
+        : this.warnOfDeadLetter(lease, error);
+    return this.settle(delivery, delivery.deadLetter(error).then(report));
+  }
+
+  /** Forgets a delivery whose lease is being released by `request`. */
+  private settle(delivery: Delivery, request: Promise<void> | undefined): Promise<void> | undefined {
+    this.solving.delete(delivery);
+    this.consuming.delete(delivery);
+    this.scheduleDispatch();
+    return this.track(
+      request?.finally(() => {
+        // This has an effect only if the request failed. The heartbeats would otherwise keep the task forever.
+        delivery.lease.nak();
+        if (this.isolated === delivery) this.isolated = undefined;
+      }),
+    );
+  }
+
+  /** Makes `released` wait for `work`, and ends the stream if it fails. */
+  private track(work: Promise<void> | undefined): Promise<void> | undefined {
+    if (!work) return undefined;
+    const tracked = work
+      .catch((error) => this.fail(error))
+      .then(() => {
+        this.pending.delete(tracked);
+        this.scheduleDispatch();
+      });
+    this.pending.add(tracked);
+    return tracked;
+  }
+
+  private fail(error: unknown): void {
+    if (this.isClosed) return;
+    this.close();
+    this.sink.fail(error);
+  }
+}
+
+/** Whether a downstream operator such as `bufferCount` or `filter` has taken a result and emitted nothing since. */
+const isBuffering = (outlet: Producer | undefined): boolean =>
+  outlet?.inlets.some((inlet) => inlet.carried !== undefined || isBuffering(inlet.outlet)) ?? false;

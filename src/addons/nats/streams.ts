@@ -1,0 +1,112 @@
+import type { ConsumerConfig, ConsumerInfo, StreamConfig } from '@nats-io/jetstream';
+import type { MsgHdrs } from '@nats-io/transport-node';
+import { headers as createHeaders } from '#nats-client';
+import { warn } from '#platform';
+import { type Clients, type Connection, type Operation, REQUEST_TIMEOUT_MS } from './connection.js';
+
+export const NANOS_PER_MS = 1e6;
+const DEFAULT_ACK_WAIT_MS = 10_000;
+/** The part of `max_payload` that is reserved for headers, such as a message id or the error of a dead letter. */
+const HEADER_BYTES = 4_096;
+/** The timeout for publishing allows for a link as slow as this. */
+const MIN_BYTES_PER_MS = 250;
+const REPUBLISH_DELAY_MS = 250;
+
+type StreamSettings = Partial<StreamConfig> & Pick<StreamConfig, 'name' | 'num_replicas'>;
+
+/** A JetStream stream that is created whenever it is found missing. An existing stream is used as it is. */
+export class ManagedStream {
+  readonly name: string;
+  /** The configuration that the server last reported. */
+  config: StreamConfig | undefined;
+  private readonly connection: Connection;
+  private readonly settings: StreamSettings;
+  private pending: Promise<StreamConfig> | undefined;
+
+  constructor(connection: Connection, settings: StreamSettings) {
+    this.name = settings.name;
+    this.connection = connection;
+    this.settings = settings;
+  }
+
+  /** Like `Connection.request`, but ensures that the stream exists on first use and before each retry. */
+  request<V>(action: string, operation: Operation<V>, signal?: AbortSignal): Promise<V> {
+    const withStream: Operation<V> = async (clients, isRetry) => {
+      if (isRetry || !this.config) await this.ensure(clients);
+      return operation(clients, isRetry);
+    };
+    return this.connection.request(action, withStream, signal);
+  }
+
+  /** Creates the stream if it is missing. Concurrent calls share one request. */
+  ensure(clients: Clients): Promise<StreamConfig> {
+    this.pending ??= this.findOrCreate(clients).finally(() => {
+      this.pending = undefined;
+    });
+    return this.pending;
+  }
+
+  private async findOrCreate({ jsm }: Clients): Promise<StreamConfig> {
+    const { name, num_replicas: replicas } = this.settings;
+    const found = await unlessMissing(jsm.streams.info(name));
+    const { config, state } = found ?? (await jsm.streams.add(this.settings));
+    // A cluster that has just started may report an existing stream as missing, so check that it really is new.
+    if (!found && this.config && state.last_seq === 0)
+      warn(`the stream ${name} was gone, with all its messages, and has been created again`);
+    if (!this.config && config.num_replicas < replicas)
+      warn(`replicas ${replicas} has no effect: the stream ${name} exists, with ${config.num_replicas}`);
+    this.config = config;
+    return config;
+  }
+}
+
+/** Resolves with undefined if the stream or consumer that `request` refers to does not exist. */
+export const unlessMissing = <V>(request: Promise<V>): Promise<V | undefined> =>
+  request.catch((error: Error) => (/^(Stream|Consumer)NotFound/.test(error.name) ? undefined : Promise.reject(error)));
+
+/** Creates a durable pull consumer if it is missing. An existing consumer is used as it is. */
+export async function ensureConsumer(
+  { jsm }: Clients,
+  stream: string,
+  config: Partial<ConsumerConfig> & { durable_name: string },
+  ackWait: number = DEFAULT_ACK_WAIT_MS,
+): Promise<ConsumerInfo> {
+  const found = await unlessMissing(jsm.consumers.info(stream, config.durable_name));
+  if (found) return found;
+  return jsm.consumers.add(stream, {
+    ack_policy: 'explicit',
+    ack_wait: Math.round(ackWait * NANOS_PER_MS),
+    // These two limits are shared by all processes, so their defaults would cap the number of machines.
+    max_ack_pending: -1,
+    max_waiting: 65_536,
+    // A message that reached this limit would stay in the stream without ever being delivered.
+    max_deliver: -1,
+    ...config,
+  });
+}
+
+/** Returns the size of the largest message body that leaves room for headers. */
+export const maxBodyBytes = ({ nc }: Clients): number => (nc.info?.max_payload ?? Infinity) - HEADER_BYTES;
+
+export const publishTimeout = (body: Uint8Array | string): number =>
+  REQUEST_TIMEOUT_MS + Math.ceil(body.length / MIN_BYTES_PER_MS);
+
+/** Stores a message and returns its sequence number. The server deduplicates by `msgID`, so this can be retried. */
+export async function publish(
+  { js }: Clients,
+  subject: string,
+  body: Uint8Array | string,
+  msgID: string,
+  headers: MsgHdrs = createHeaders(),
+): Promise<number> {
+  const timeout = publishTimeout(body);
+  // A cluster of nats-server 2.10 confirms a duplicate with sequence 0 as long as the original is not stored.
+  for (let waited = 0; waited < REQUEST_TIMEOUT_MS; waited += REPUBLISH_DELAY_MS) {
+    const { seq } = await js.publish(subject, body, { msgID, headers, timeout });
+    if (seq > 0) return seq;
+    await new Promise((resolve) => setTimeout(resolve, REPUBLISH_DELAY_MS));
+  }
+  // The original may never be stored, yet its id stays reserved.
+  headers.delete('Nats-Msg-Id');
+  return (await js.publish(subject, body, { headers, timeout })).seq;
+}
