@@ -19,6 +19,7 @@ export const alias = [
   { find: /^#opentelemetry$/, replacement: at('src/addons/monitor/otel/installed-api.ts') },
   { find: /^#nats-client$/, replacement: at('src/addons/nats/client/installed-client.ts') },
   { find: /^#nats-jetstream$/, replacement: at('src/addons/nats/client/installed-jetstream.ts') },
+  { find: /^#nats-obj$/, replacement: at('src/addons/nats/client/installed-obj.ts') },
   { find: /^#worker-platform$/, replacement: at('src/platform/node/node-worker.ts') },
   // The build makes this file.
   { find: /^#report-page$/, replacement: at('dist/report/page.js') },

@@ -93,6 +93,7 @@ const PACKAGE = [
       'peers/opentelemetry': 'src/addons/monitor/otel/installed-api.ts',
       'peers/nats-client': 'src/addons/nats/client/installed-client.ts',
       'peers/nats-jetstream': 'src/addons/nats/client/installed-jetstream.ts',
+      'peers/nats-obj': 'src/addons/nats/client/installed-obj.ts',
     },
     // `imports` in package.json leads bundlers to the optional packages, and Node to files that say what to install.
     external: [...PACKAGES, ...Object.keys(imports), REQUIRE_THREADS],

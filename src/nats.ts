@@ -1,6 +1,6 @@
 /**
  * A durable work queue on NATS JetStream, for pools on many machines. Node only. Install its client first:
- * `npm install @nats-io/transport-node @nats-io/jetstream`.
+ * `npm install @nats-io/transport-node @nats-io/jetstream @nats-io/obj`.
  *
  * @module rearguard/nats
  * @group Reference
@@ -19,3 +19,5 @@ export type {
   QueueDeadLetter,
   QueueMessage,
 } from './addons/nats/queue/types.js';
+export { remote } from './addons/nats/remote/remote.js';
+export { type PoolServer, type ServeOptions, serve } from './addons/nats/remote/serve.js';

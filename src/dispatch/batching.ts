@@ -63,6 +63,7 @@ export const shouldCoalesce = (state: DispatchState, { batchSize, inFlight, task
 /** Whether tasks of a stream may wait inside a worker, which hides the message round trip. */
 function allowsPrefetch(state: DispatchState, stream: TaskStream): boolean {
   const { batch } = state.options;
+  if (state.isSelfPaced) return false;
   // A rate counts from when a task is sent. Without shared memory, so does a timeout.
   if (state.rateLimiter || stream.queue.startsAtOnce || (stream.hasTimeouts && !state.sharesMemory)) return false;
   return (batch !== 'auto' && batch > 1) || isShort(state, stream.taskMs);

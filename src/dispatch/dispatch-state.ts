@@ -34,7 +34,9 @@ export class DispatchState implements QueueContext {
   readonly clock: SchedulerLike;
   readonly control: WorkerControl;
   readonly observers: ObserverHub;
-  readonly concurrency: number;
+  concurrency: number;
+  /** Whether the worker sets `concurrency` itself. That number includes the tasks that it wants in advance. */
+  isSelfPaced = false;
   readonly queueCapacity: number;
   /** With shared memory, the pool sees which tasks are running, and can revoke the others from a blocked worker. */
   readonly sharesMemory: boolean = typeof SharedArrayBuffer !== 'undefined';

@@ -290,12 +290,20 @@ export class Dispatcher {
       else if (frame.type === 'parts') onParts(state, worker, frame);
       else if (frame.type === 'progress') onProgress(state, worker, frame);
       else if (frame.type === 'emits') worker.closable.add(frame.lease);
+      else if (frame.type === 'capacity') this.setConcurrency(frame.concurrency);
       else if (frame.type === 'returned') {
         worker.revocation = frame.isPart ? 'pending' : 'none';
         worker.pingedAt = undefined;
         onReturned(state, worker, frame.leases);
       }
     });
+  }
+
+  private setConcurrency(wanted: number): void {
+    const { state } = this;
+    state.isSelfPaced = true;
+    state.slots = state.concurrency = Math.min(wanted, state.options.maxConcurrency ?? Infinity);
+    for (const stream of state.streams.values()) state.touch(stream);
   }
 
   /** Gives a worker no more tasks. */

@@ -16,6 +16,7 @@ import type { ObserverHub } from './observer-hub.js';
 export interface DispatchOptions {
   readonly size: { readonly max: number };
   readonly concurrency: number;
+  readonly maxConcurrency?: number | undefined;
   readonly batch: 'auto' | number;
   readonly queueCapacity: number | undefined;
   readonly queueBytes: number | undefined;

@@ -41,6 +41,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   const { concurrency, startTimeout, recycle, spread, serializer } = options;
   const reportsMemory = (recycle.aboveHeapMb ?? recycle.aboveRssMb) !== undefined;
   const rules = cloneRulesOf(options);
+  if (worker.kind === 'external') return worker.links(rules);
   const sample = sampleOf(serializer, 'pool');
   const setupData = cloneOption('setupData', options.setupData, rules, serializer);
   const linkConfig = { concurrency, setupData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };

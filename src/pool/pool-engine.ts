@@ -78,6 +78,7 @@ export class PoolEngine {
     const status = {
       phase: this.phase,
       paused: dispatcher.isPaused,
+      concurrency: dispatcher.slots,
       ...counts,
       total: expectedTotal(this.parts, counts),
       closing: (early ?? cancellation) !== undefined,
@@ -145,7 +146,7 @@ export class PoolEngine {
     const mismatch = serializerMisfit(options.serializer, frame);
     if (mismatch) return this.shutdown.fail(mismatch);
     if (frame.isThreadsJs) dispatcher.setDefaultSerializer(registeredSerializer(options.spread));
-    if (this.solverNames) return;
+    if (this.solverNames || frame.hasUnknownSolvers) return;
     this.solverNames = frame.offer ?? [];
     streams.checkSolvers();
     calls.checkSolvers();

@@ -90,6 +90,7 @@ export class SharedRun {
   }
 
   setLimit(limit: Limit): void {
+    if (this.options.worker.kind === 'external') this.options.worker.checkOptions(limit);
     this.options = { ...this.options, ...limit };
     this.pool$.value?.setLimit(limit);
   }

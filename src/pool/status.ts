@@ -147,6 +147,7 @@ export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
   dropped: 0,
   lostWorkers: 0,
   lingering: 0,
+  concurrency: 0,
   total: undefined,
   rate: 0,
   etaMs: undefined,

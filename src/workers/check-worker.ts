@@ -7,6 +7,7 @@ import { isThenable } from '../base/interop/is-thenable.js';
 import { asGiven } from '../base/interop/pollution.js';
 import { isSerializer, type Serializer } from '../base/serialization/serializer.js';
 import { callable, need, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
+import type { ExternalWorker } from './external-worker.js';
 import type { InlineLinks } from './link/inline/inline-link.js';
 
 /** The checked `worker` option. */
@@ -14,6 +15,7 @@ export type CheckedWorker<T = unknown, R = unknown> =
   | { readonly kind: 'url'; readonly url: URL }
   /** `create` makes one worker. Its return value is not checked here. */
   | { readonly kind: 'factory'; readonly create: () => unknown }
+  | ExternalWorker
   /** Runs on this thread. */
   | {
       readonly kind: 'inline';
@@ -84,7 +86,16 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     if (DEVELOPMENT && isThenable(worker)) throw refusal('worker', worker, `${WORKER_FORMS}, not a promise of it`);
     const url = checkWorkerUrl('worker', worker, allowedProtocols);
     if (url) return { kind: 'url', url };
-    const { solve, hooks = {}, faults = [], links, tasks, postMessage } = asGiven(worker as Record<string, unknown>);
+    const {
+      kind,
+      solve,
+      hooks = {},
+      faults = [],
+      links,
+      tasks,
+      postMessage,
+    } = asGiven(worker as Record<string, unknown>);
+    if (kind === 'external' && typeof links === 'function') return worker as ExternalWorker;
     if (typeof solve === 'function') {
       checkHooks(hooks, 'worker.hooks');
       const { offer, solvers } = worker as { offer?: SolverOffer; solvers?: object };

@@ -48,6 +48,8 @@ export interface PoolStatus {
   readonly closing: boolean;
   /** Whether the pool is paused and hands no new tasks to workers; see `pause()`. */
   readonly paused: boolean;
+  /** Maximum number of tasks that the pool runs at a time, in all workers together; 0 before it has started. */
+  readonly concurrency: number;
   /** Number of tasks taken from schedulers or given to `run()`. */
   readonly pulled: number;
   /** Number of child tasks. */

@@ -18,7 +18,7 @@ export const isPacked = (message: unknown): message is PackedMessage =>
 export interface CloneRules {
   readonly checkClones?: CloneCheck | undefined;
   /** Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows. */
-  readonly remote?: 'another process' | 'a journal' | undefined;
+  readonly remote?: 'another process' | 'another machine' | 'a journal' | undefined;
 }
 
 /** The byte before each value. */

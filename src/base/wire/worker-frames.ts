@@ -122,6 +122,8 @@ export type UpFrame =
   | {
       readonly type: 'ready';
       readonly offer?: SolverOffer;
+      /** Only of an `ExternalWorker`: it checks the name of the solver with each task. */
+      readonly hasUnknownSolvers?: true;
       readonly memory?: MemoryUse;
       readonly ignoresAbort?: true;
       readonly isThreadsJs?: true;
@@ -129,6 +131,8 @@ export type UpFrame =
     }
   /** Only of a worker that `ignoresAbort`: this task gives several results, so the worker can close it. */
   | { readonly type: 'emits'; readonly lease: LeaseId }
+  /** Only of an `ExternalWorker`: the number of tasks that it wants to hold from now on, at least 1. */
+  | { readonly type: 'capacity'; readonly concurrency: number }
   /** `setup` or `onBroadcast` failed. */
   | { readonly type: 'failed'; readonly error: EncodedError }
   /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. With `isPart`, more may follow. */

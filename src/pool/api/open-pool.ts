@@ -4,6 +4,7 @@ import type { OpenPoolOptions } from '../../base/contract/pool-options.js';
 import type { WorkerInput } from '../../base/contract/worker-input.js';
 import { clockOf, openLinks } from '../open-workers.js';
 import {
+  adaptToWorker,
   type CheckedPoolOptions,
   type CheckedWorker,
   checkOpenPoolOptions,
@@ -56,9 +57,9 @@ export function openPool<T, R, S = unknown, A extends boolean | undefined = bool
   return openAny(worker, options);
 }
 
-function openAny<T, R, S>(worker: unknown, given: unknown): Pool<T, R, S> {
+function openAny<T, R, S>(worker: unknown, given: OpenPoolOptions | undefined): Pool<T, R, S> {
   const checked = checkWorker(worker, workerProtocols);
-  const options = checkOpenPoolOptions(given as OpenPoolOptions | undefined, { size: defaultSize() });
+  const options = adaptToWorker(checked, checkOpenPoolOptions(given, { size: defaultSize() }), given);
   const open = (): Pool<T, R, S> => {
     const links = openLinks(checked, options);
     const engine = new PoolEngine({ options, links, clock: clockOf(checked), isOneOff: false });

@@ -21,6 +21,7 @@ import type { Scheduler } from '../../base/contract/scheduler.js';
 import { bareObject } from '../../base/interop/pollution.js';
 import { refusal } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/early-end.js';
+import type { ExternalWorker } from '../../workers/external-worker.js';
 import { mayRecordStack, nameCaller } from '../caller-stack.js';
 import {
   type CheckedTaskOptions,
@@ -79,6 +80,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   readonly logs$: Observable<LogLine>;
   /** @internal */
   readonly core: PoolEngine;
+  private readonly external: ExternalWorker | undefined;
   private byName: object | undefined;
   /** @internal */
   readonly streams: ResultStreams;
@@ -86,6 +88,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   /** @internal */
   constructor(core: PoolEngine, options: StreamPoolOptions) {
     this.core = core;
+    this.external = options.worker.kind === 'external' ? options.worker : undefined;
     this.streams = new ResultStreams(core, options);
     this.status$ = inOwnContext(statusStream(core));
     this.quorum$ = inOwnContext(core.parts.members.quorum$);
@@ -215,6 +218,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     const origin = DEVELOPMENT && mayRecordStack() ? new Error() : undefined;
     try {
       const checked = options === undefined ? NO_OPTIONS : checkCallOptions(options);
+      if (options) this.external?.checkOptions(checked);
       return this.core.parts.calls.run(task, checked, origin) as Promise<ResultFor<R, S, N>>;
     } catch (error) {
       return Promise.reject(error);
@@ -398,6 +402,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   broadcast(message: unknown): void {
     const rejection = this.core.shutdown.rejection();
     if (rejection) throw rejection.error;
+    this.external?.checkOptions({ broadcast: true });
     this.core.broadcast(message);
   }
 
@@ -412,6 +417,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * {@includeCode ../../../docs/snippets/guides/resize.ts}
    */
   resize(size: NonNullable<PoolOptions['size']>): void {
+    this.external?.checkOptions({ size });
     this.core.setLimit(checkLimit('size', size));
   }
 

@@ -78,6 +78,7 @@ function originOf({ worker, options: given }: Recipe): unknown {
   const checkClones = typeof given.checkClones === 'boolean' ? given.checkClones : undefined;
   const options = { ...given, checkClones, serializer };
   if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
+  if (worker.kind === 'external') return { name: worker.name, options };
   const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};
   const code =
     worker.kind === 'factory'

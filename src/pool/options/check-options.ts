@@ -3,6 +3,7 @@ import { closestName } from '#platform';
 import type {
   CloseOptions,
   OpenPoolOptions,
+  PoolOptions,
   SolveOptions,
   TaskOptions,
   WorkerPoolOptions,
@@ -154,7 +155,19 @@ export function checkWorkerPoolOptions<T, R>(
     ...solveRules<T, R>(),
     ...moreRules,
   };
-  return checkCombination(checkAll(options, rules, hint));
+  const checked = checkCombination(checkAll(options, rules, hint));
+  return adaptToWorker(checked.worker, checked, options);
+}
+
+/**
+ * Adapts the options of a pool to an `ExternalWorker`. Those of any other pool are returned unchanged.
+ *
+ * @throws OptionError: the worker does not support an option.
+ */
+export function adaptToWorker<O>(worker: CheckedWorker<never>, checked: O, given: PoolOptions = {}): O {
+  if (worker.kind !== 'external') return checked;
+  worker.checkOptions(given);
+  return { ...checked, size: { min: 1, max: 1 }, concurrency: 1, maxConcurrency: given.concurrency };
 }
 
 export const schedulerRule =

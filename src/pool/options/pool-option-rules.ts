@@ -44,6 +44,8 @@ export type CheckedPoolOptions = Checked<
   CheckedNodeOptions & {
     /** Only for pools that take `run()` calls. Undefined: no limit. */
     readonly maxQueue?: number | undefined;
+    /** Only with an `ExternalWorker`: the most that it may raise its concurrency to. Undefined: no limit. */
+    readonly maxConcurrency?: number | undefined;
     readonly checkClones: CloneCheck;
     readonly size: { readonly min: number; readonly max: number };
     readonly recycle: Checked<Recycle, never>;

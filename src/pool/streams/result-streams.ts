@@ -29,7 +29,7 @@ export class ResultStreams {
 
   /** Returns an Observable that a graceful shutdown completes. */
   observable<V>(wanted: 'values' | 'outcomes', scheduler: unknown, options: StreamOptions): PausableObservable<V> {
-    const definition = defineStream(scheduler, options, this.poolOptions);
+    const definition = this.define(scheduler, options);
     return new PausableObservable((subscriber) => {
       const { closing } = this.pool.shutdown;
       if (closing) {
@@ -47,12 +47,12 @@ export class ResultStreams {
 
   /** Returns an Observable that errors unless it has emitted every result. */
   all<V>(scheduler: unknown, options: StreamOptions): PausableObservable<V> {
-    const definition = defineStream(scheduler, options, this.poolOptions);
+    const definition = this.define(scheduler, options);
     return new PausableObservable((subscriber) => this.subscribe(definition, subscriber, 'values', false));
   }
 
   iterator<V>(scheduler: unknown, options: StreamOptions): AsyncIterableIterator<V> {
-    const definition = defineStream(scheduler, options, this.poolOptions);
+    const definition = this.define(scheduler, options);
     return new ResultIterator<V>(
       (consumer, ended) =>
         this.open(definition, {
@@ -78,7 +78,7 @@ export class ResultStreams {
     // Web streams call each other, so the first write or read may come from any async context.
     const inContext = captureContext();
     const results: ResultIterator<V> = new ResultIterator((consumer, onEnd) => {
-      const definition = defineStream(undefined, options, this.poolOptions, input.open);
+      const definition = this.define(undefined, options, input.open);
       const ended = (ending: Ending): void => {
         input.refuse(ending ? ending.error : new PoolClosedError('the pool is closed: it takes no more tasks'));
         onEnd(ending);
@@ -101,6 +101,12 @@ export class ResultStreams {
       { highWaterMark: 0 },
     );
     return { readable, writable: input.writable };
+  }
+
+  private define(scheduler: unknown, options: StreamOptions, open?: StreamDefinition['open']): StreamDefinition {
+    const { worker } = this.poolOptions;
+    if (worker.kind === 'external') worker.checkOptions(options);
+    return defineStream(scheduler, options, this.poolOptions, open);
   }
 
   private subscribe(

@@ -17,6 +17,7 @@ const CLOSED: PoolStatus = {
   retried: 0,
   dropped: 0,
   lingering: 0,
+  concurrency: 0,
   lostWorkers: 0,
   total: undefined,
   rate: 0,

@@ -38,7 +38,10 @@ const NAMES: Record<string, readonly string[]> = {
 /** What to install for the entry points that need packages of their own. */
 const OPTIONAL = [
   ['rearguard/otel', 'needs a package that is not installed: npm install @opentelemetry/api'],
-  ['rearguard/nats', 'needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream'],
+  [
+    'rearguard/nats',
+    'needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream @nats-io/obj',
+  ],
 ] as const;
 
 /** How a program loads the package, with options for Node. Jest cannot require ES modules either. */
@@ -253,7 +256,7 @@ describe('without the packages that an optional part needs', () => {
       nodePaths: [join(ROOT, 'node_modules')],
     });
     const included = Object.keys(metafile.inputs).join('\n');
-    for (const name of ['@opentelemetry/api', '@nats-io/transport-node', '@nats-io/jetstream']) {
+    for (const name of ['@opentelemetry/api', '@nats-io/transport-node', '@nats-io/jetstream', '@nats-io/obj']) {
       expect(included).toContain(`node_modules/${name}/`);
     }
     expect(included).not.toMatch(/require-packages|peers\/(opentelemetry|nats-)/);

@@ -1,6 +1,6 @@
 import { requirePackage } from '../../../platform/node/require-packages.js';
 
-const PACKAGES = ['@nats-io/transport-node', '@nats-io/jetstream'] as const;
+const PACKAGES = ['@nats-io/transport-node', '@nats-io/jetstream', '@nats-io/obj'] as const;
 
 /** Loads a package of the NATS client. If it is missing, the error names all of them. */
 export const requireClient = (name: (typeof PACKAGES)[number]): unknown =>

@@ -41,7 +41,7 @@ export const promises = {
     const { message: nats } = await errorOf(import('rearguard/nats'));
     assert.equal(
       nats,
-      `rearguard/nats needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream`,
+      `rearguard/nats needs a package that is not installed: npm install @nats-io/transport-node @nats-io/jetstream @nats-io/obj`,
     );
   },
 

@@ -1,0 +1,218 @@
+import { deserialize, serialize } from 'node:v8';
+import type { Msg, Status } from '@nats-io/transport-node';
+import { noop, Subscription } from 'rxjs';
+import { warnOnce } from '#platform';
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { type Clients, Connection } from '../connection.js';
+import { ConnectionError } from '../errors.js';
+import { FetchLoop } from '../fetch-loop.js';
+import type { Lease } from '../lease.js';
+import type { NatsOptions } from '../options.js';
+import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish, publishTimeout } from '../streams.js';
+import { LargeMessages } from './large-messages.js';
+import type { Broadcasts, ChunkAddress, Reply, Report, WireTask } from './protocol.js';
+
+/** Must change with the messages in protocol.ts and with the format of packed values. */
+const PROTOCOL_VERSION = 1;
+/** What a dead process has left on the server expires after this time. A live caller sends its chunks again. */
+const MAX_AGE_MS = 3_600_000;
+/** The server keeps each message id in memory for this long. A duplicate that comes later is harmless. */
+const DUPLICATE_WINDOW_MS = 10_000;
+
+/** A chunk that the server has delivered to this machine. */
+export interface Delivery extends ChunkAddress {
+  readonly lease: Pick<Lease, 'deliveries' | 'ack' | 'nak'>;
+  /** Returns undefined if the tasks are no longer available. */
+  read(): Promise<readonly WireTask[] | undefined>;
+}
+
+/** Holds either a message or the name of the object that contains it. */
+interface Envelope<M> {
+  readonly message?: M;
+  readonly object?: string;
+}
+
+const encode = (envelope: Envelope<unknown>): Uint8Array => serialize([PROTOCOL_VERSION, envelope]);
+
+/** Carries the messages of protocol.ts over NATS. */
+export class Broker {
+  readonly name: string;
+  private readonly prefix: string;
+  private readonly connection: Connection;
+  private readonly stream: ManagedStream;
+  private readonly large: LargeMessages;
+  private readonly subscriptions = new Subscription();
+  private readonly cleanups = new Set<Promise<unknown>>();
+  private clients: Clients | undefined;
+  /** The client forgets the server's limit while it reconnects. */
+  private maxBodyBytes = 0;
+  private lastReplySubject: string | undefined;
+  private onError: (error: unknown) => void = noop;
+
+  constructor({ connection, name, replicas }: NatsOptions & { readonly replicas: number }) {
+    const ttl = MAX_AGE_MS * NANOS_PER_MS;
+    this.name = name;
+    this.prefix = `rearguard.remote.${name}`;
+    this.connection = new Connection(connection, `the remote pool ${name}`);
+    this.stream = new ManagedStream(this.connection, {
+      name: `rearguard-remote-${name}`,
+      subjects: [`${this.prefix}.tasks.*.*.*`],
+      retention: 'workqueue',
+      discard: 'new',
+      num_replicas: replicas,
+      max_age: ttl,
+      duplicate_window: DUPLICATE_WINDOW_MS * NANOS_PER_MS,
+    });
+    this.large = new LargeMessages(this.connection, { name: this.stream.name, replicas, ttl });
+  }
+
+  /** Connects and creates the stream. `onError` receives later errors that belong to no call. */
+  async open(onError: (error: unknown) => void): Promise<void> {
+    this.onError = onError;
+    this.clients = await this.stream.request('open', async (clients) => clients);
+    this.connection.signal.throwIfAborted();
+    this.maxBodyBytes = maxBodyBytes(this.clients);
+    void this.watchPermissions(this.clients);
+  }
+
+  /** Stores a chunk. Call the returned function once no machine needs to read it. */
+  async publishChunk({ caller, chunk, isExclusive }: ChunkAddress, tasks: readonly WireTask[]): Promise<() => void> {
+    const subject = `${this.prefix}.tasks.${caller}.${chunk}.${isExclusive ? 'exclusive' : 'shared'}`;
+    const { body, release } = await this.fit(encode({ message: tasks }));
+    await this.stream.request('send tasks to', (clients) => publish(clients, subject, body, `${caller}.${chunk}`));
+    return release;
+  }
+
+  async storedChunks(caller: string): Promise<Set<number>> {
+    const { state } = await this.stream.request('check the tasks of', ({ jsm }) =>
+      jsm.streams.info(this.stream.name, { subjects_filter: `${this.prefix}.tasks.${caller}.>` }),
+    );
+    return new Set(Object.keys(state.subjects ?? {}).map((subject) => addressOf(subject).chunk));
+  }
+
+  /** Deletes all chunks of a caller, if the server can be reached. */
+  purge(caller: string): void {
+    const filter = `${this.prefix}.tasks.${caller}.>`;
+    if (this.clients) this.cleanUp(this.clients.jsm.streams.purge(this.stream.name, { filter }));
+  }
+
+  consume(ackWait: number | undefined, demand: () => number, receive: (delivery: Delivery) => void): FetchLoop {
+    return new FetchLoop(this.connection, {
+      setup: async (clients) => {
+        await this.stream.ensure(clients);
+        return ensureConsumer(clients, this.stream.name, { durable_name: 'machines' }, ackWait);
+      },
+      demand,
+      receive: (leases) => {
+        for (const lease of leases) receive({ ...addressOf(lease.subject), lease, read: () => this.read(lease.data) });
+      },
+    });
+  }
+
+  /** Sends a report once. `not connected` means that the server knows no such caller. */
+  async report(caller: string, report: Report): Promise<Reply | 'not connected' | 'no answer'> {
+    const { nc } = this.clients as Clients;
+    const encoded = encode({ message: report });
+    const { body, release } = await this.fit(encoded);
+    try {
+      const { data } = await nc.request(`${this.prefix}.reports.${caller}`, body, { timeout: publishTimeout(encoded) });
+      return this.decode<Reply>(data).message ?? 'no answer';
+    } catch (error) {
+      return (error as { isNoResponders?(): boolean }).isNoResponders?.() ? 'not connected' : 'no answer';
+    } finally {
+      release();
+    }
+  }
+
+  answerReports(caller: string, answer: (report: Report) => Reply): void {
+    this.subscribe<Report>(`reports.${caller}`, (report, request) => {
+      this.lastReplySubject = request.reply;
+      request.respond(encode({ message: answer(report) }));
+    });
+  }
+
+  broadcast<To extends keyof Broadcasts>(to: To, message: Broadcasts[To]): void {
+    try {
+      this.clients?.nc.publish(`${this.prefix}.${to}`, encode({ message }));
+    } catch {
+      // Broadcasts are best-effort, and the next request reports a closed connection.
+    }
+  }
+
+  listen<To extends keyof Broadcasts>(to: To, receive: (message: Broadcasts[To]) => void): void {
+    this.subscribe(to, receive);
+  }
+
+  async close(): Promise<void> {
+    this.subscriptions.unsubscribe();
+    await Promise.all(this.cleanups);
+    await this.connection.close(new ConnectionError(`${this.connection.label} is closed`));
+  }
+
+  private subscribe<M>(subject: string, receive: (message: M, request: Msg) => void): void {
+    const handle = async (error: Error | null, request: Msg): Promise<void> => {
+      if (error) throw this.permissionError(error);
+      const message = await this.read<M>(request.data);
+      if (message) receive(message, request);
+    };
+    const { nc } = this.clients as Clients;
+    const subscription = nc.subscribe(`${this.prefix}.${subject}`, {
+      callback: (error, request) => void handle(error, request).catch(this.onError),
+    });
+    this.subscriptions.add(() => subscription.unsubscribe());
+  }
+
+  /** A forbidden publish is reported only as an event of the connection, which other code may share. */
+  private async watchPermissions({ nc }: Clients): Promise<void> {
+    const events = nc.status() as AsyncIterable<Status> & { stop(): void };
+    this.subscriptions.add(() => events.stop());
+    for await (const event of events) {
+      if (event.type !== 'error') continue;
+      const { subject = '' } = event.error as { subject?: string };
+      if (subject.startsWith(`${this.prefix}.`) || subject === this.lastReplySubject)
+        this.onError(this.permissionError(event.error));
+    }
+  }
+
+  private permissionError(cause: Error): ConnectionError {
+    const message = `cannot use ${this.connection.label}: check the permissions of this user (${cause.message})`;
+    return new ConnectionError(message, { cause });
+  }
+
+  /** Replaces a body that is too large with a reference. Its sender deletes the object by calling `release`. */
+  private async fit(body: Uint8Array): Promise<{ body: Uint8Array; release(): void }> {
+    if (body.length <= this.maxBodyBytes) return { body, release: noop };
+    const object = await this.large.put(body);
+    return { body: encode({ object }), release: () => this.cleanUp(this.large.delete(object)) };
+  }
+
+  private async read<M>(body: Uint8Array): Promise<M | undefined> {
+    const { message, object } = this.decode<M>(body);
+    if (object === undefined) return message;
+    const stored = await this.large.get(object);
+    return stored && this.decode<M>(stored).message;
+  }
+
+  private decode<M>(body: Uint8Array): Envelope<M> {
+    try {
+      const [version, envelope] = deserialize(body) as [number, Envelope<M>];
+      if (version !== PROTOCOL_VERSION) throw new Error(`its protocol version is ${version}, not ${PROTOCOL_VERSION}`);
+      return envelope;
+    } catch (error) {
+      const warning = `${this.connection.label} ignores a message that it cannot read: use the same version of rearguard on all machines (${describeThrown(error)})`;
+      warnOnce('REARGUARD_UNREADABLE_MESSAGE', () => warning, this.name);
+      return {};
+    }
+  }
+
+  /** A deletion is tried only once, because everything expires. `close` waits for it. */
+  private cleanUp(deletion: Promise<unknown>): void {
+    const settled: Promise<unknown> = deletion.catch(noop).then(() => this.cleanups.delete(settled));
+    this.cleanups.add(settled);
+  }
+}
+
+function addressOf(subject: string): ChunkAddress {
+  const [caller = '', chunk, mode] = subject.split('.').slice(-3);
+  return { caller, chunk: Number(chunk), isExclusive: mode === 'exclusive' };
+}

@@ -1,0 +1,217 @@
+import { WorkerLostError } from '../../../base/errors/error-classes.js';
+import { serializedBytes } from '../../../base/wire/frame-codec.js';
+import type { Fleet } from './fleet.js';
+import { packError, type Reply, type Report, type WireFailure, type WireResult, type WireTask } from './protocol.js';
+
+const MAX_CHUNK_BYTES = 256 * 1024;
+/** After so many lost machines, a task runs alone on its machine. */
+const EXCLUSIVE_AFTER_CRASHES = 2;
+const MAX_CRASHES = 4;
+
+interface OpenTask {
+  readonly id: number;
+  readonly wire: WireTask;
+  readonly bytes: number;
+  /** Undefined while the task waits to be sent. */
+  chunk?: Chunk | undefined;
+  crashes: number;
+  /** Its latest failure, while it is unclear whether the task or the machines are at fault. */
+  failure?: { readonly outcome: WireFailure; readonly machines: Set<string> };
+}
+
+export interface Chunk {
+  readonly id: number;
+  /** Its tasks that are neither settled nor returned. The chunk is closed when the last one leaves. */
+  readonly tasks: Set<OpenTask>;
+  readonly isExclusive: boolean;
+  /** The machine that has claimed it. */
+  holder: string | undefined;
+}
+
+export interface LedgerEvents {
+  succeeded(result: WireResult): void;
+  failed(failure: WireFailure): void;
+  closed(chunk: Chunk): void;
+}
+
+/** A task that has failed or crashed gets a chunk to itself, so that its fate does not affect others. */
+const isSuspect = ({ crashes, failure }: OpenTask): boolean => crashes > 0 || failure !== undefined;
+
+/**
+ * The caller's record of where each open task is. It does no I/O.
+ *
+ * A task is in at most one chunk, a chunk has at most one holder, and only the holder can settle its tasks. So each task
+ * has one outcome, and no machine can claim it after that, which keeps the tasks of a key in order.
+ */
+export class Ledger {
+  readonly chunks: Map<number, Chunk> = new Map();
+  private readonly tasks = new Map<number, OpenTask>();
+  private readonly unsent = new Set<OpenTask>();
+  private readonly unclaimed = new Set<Chunk>();
+  /** The tasks that have a `failure`. */
+  private readonly unconfirmed = new Set<OpenTask>();
+  private nextChunk = 0;
+  /** The running size of a chunk. It at most doubles, and starts again at 1 when a machine returns tasks. */
+  private chunkSize = 1;
+  /** The size of a task and its result. It follows an increase at once, and a decrease slowly. */
+  private bytesPerTask = 1;
+  private readonly fleet: Fleet;
+  private readonly events: LedgerEvents;
+
+  constructor(fleet: Fleet, events: LedgerEvents) {
+    this.fleet = fleet;
+    this.events = events;
+  }
+
+  /** Number of tasks that should be open. */
+  get capacity(): number {
+    return this.fleet.capacity(this.chunkSize, this.bytesPerTask);
+  }
+
+  /** Opens a task and returns its size in bytes. */
+  add(wire: WireTask): number {
+    const [id, value] = wire;
+    const task = { id, wire, bytes: serializedBytes(value), crashes: 0 };
+    this.tasks.set(id, task);
+    this.unsent.add(task);
+    this.bytesPerTask = Math.max(this.bytesPerTask, task.bytes);
+    return task.bytes;
+  }
+
+  /** Forgets a task. Returns false if it was not open. */
+  remove(id: number): boolean {
+    const task = this.tasks.get(id);
+    if (!task) return false;
+    this.leaveChunk(task);
+    this.unsent.delete(task);
+    this.unconfirmed.delete(task);
+    return this.tasks.delete(id);
+  }
+
+  /** Returns the ids of the tasks that no machine has begun, oldest first. */
+  unstarted(): number[] {
+    return [...this.tasks.values()].filter((task) => !task.chunk?.holder && !isSuspect(task)).map(({ id }) => id);
+  }
+
+  /** Groups unsent tasks into chunks, which have to be published. */
+  takeChunks(): Chunk[] {
+    const machines = Math.max(1, this.fleet.size);
+    const evenShare = this.tasks.size / (2 * machines);
+    const size = Math.ceil(Math.min(this.chunkSize, evenShare, MAX_CHUNK_BYTES / this.bytesPerTask));
+    const chunks: Chunk[] = [];
+    const group: OpenTask[] = [];
+    for (const task of this.unsent) {
+      if (isSuspect(task)) chunks.push(this.openChunk([task]));
+      else if (group.push(task) >= size) chunks.push(this.openChunk(group.splice(0)));
+    }
+    // As in Nagle's algorithm, a partial chunk waits for more tasks while every machine has another one to fetch.
+    if (group.length > 0 && this.unclaimed.size < machines) chunks.push(this.openChunk(group));
+    return chunks;
+  }
+
+  /** Closes a chunk, and sends its open tasks again. */
+  resend(chunk: Chunk): void {
+    for (const task of chunk.tasks) this.requeue(task);
+  }
+
+  receive(report: Report): Reply {
+    const machine = report.machine.id;
+    const chunk = this.chunks.get(report.chunk);
+    if (report.type === 'update' && chunk?.holder === machine) this.update(chunk, report);
+    this.confirmFailures();
+    if (report.type === 'claim' && chunk) this.claim(chunk, machine);
+
+    const open = [...(chunk?.tasks ?? [])].map(({ id }) => id);
+    const isForOthers = open.length > 0 && chunk?.holder !== machine;
+    return { wanted: isForOthers ? [] : open, isForOthers, backoff: this.fleet.backoffOf(machine) };
+  }
+
+  private claim(chunk: Chunk, machine: string): void {
+    if (chunk.holder !== undefined && chunk.holder !== machine) return this.recoverFromCrash(chunk);
+    const [first] = chunk.tasks;
+    if (first?.failure?.machines.has(machine)) return;
+    chunk.holder = machine;
+    this.unclaimed.delete(chunk);
+  }
+
+  /** The server has redelivered a claimed chunk, so its holder was silent for `ackWait`. */
+  private recoverFromCrash(chunk: Chunk): void {
+    for (const task of chunk.tasks) {
+      if (++task.crashes < MAX_CRASHES) this.requeue(task);
+      else this.fail([task.id, packError(machinesLostError()), 0]);
+    }
+  }
+
+  private update(chunk: Chunk, { machine, results, failures, returned }: Report): void {
+    const heldTask = (id: number): OpenTask | undefined => {
+      const task = this.tasks.get(id);
+      return task?.chunk === chunk ? task : undefined;
+    };
+    for (const result of results) {
+      const task = heldTask(result[0]);
+      if (task) this.succeed(task, result);
+    }
+    for (const outcome of failures) {
+      const task = heldTask(outcome[0]);
+      if (!task) continue;
+      task.failure = { outcome, machines: new Set(task.failure?.machines).add(machine.id) };
+      this.unconfirmed.add(task);
+      this.requeue(task);
+    }
+    for (const task of returned.map(heldTask)) if (task) this.requeue(task);
+    if (returned.length > 0) this.chunkSize = 1;
+    else if (results.length + failures.length > 0) this.chunkSize = Math.min(machine.chunkSize, 2 * this.chunkSize);
+  }
+
+  private confirmFailures(): void {
+    for (const { failure, chunk } of this.unconfirmed) {
+      const isRunning = chunk?.holder !== undefined;
+      if (failure && !isRunning && this.fleet.confirmsFailure(failure.machines)) this.fail(failure.outcome);
+    }
+  }
+
+  private succeed(task: OpenTask, result: WireResult): void {
+    if (task.failure) this.fleet.blame(task.failure.machines);
+    this.bytesPerTask = Math.max(task.bytes + serializedBytes(result[1]), 0.9 * this.bytesPerTask);
+    this.remove(task.id);
+    this.events.succeeded(result);
+  }
+
+  private fail(failure: WireFailure): void {
+    this.remove(failure[0]);
+    this.events.failed(failure);
+  }
+
+  private requeue(task: OpenTask): void {
+    this.leaveChunk(task);
+    this.unsent.add(task);
+  }
+
+  private openChunk(tasks: readonly OpenTask[]): Chunk {
+    const isExclusive = tasks.some(({ crashes }) => crashes >= EXCLUSIVE_AFTER_CRASHES);
+    const chunk = { id: this.nextChunk++, tasks: new Set(tasks), isExclusive, holder: undefined };
+    for (const task of tasks) {
+      task.chunk = chunk;
+      this.unsent.delete(task);
+    }
+    this.chunks.set(chunk.id, chunk);
+    // Not every machine can take the chunk of a suspect, so other tasks must not wait for it.
+    if (!tasks.some(isSuspect)) this.unclaimed.add(chunk);
+    return chunk;
+  }
+
+  private leaveChunk(task: OpenTask): void {
+    const { chunk } = task;
+    task.chunk = undefined;
+    if (!chunk?.tasks.delete(task) || chunk.tasks.size > 0) return;
+    this.chunks.delete(chunk.id);
+    this.unclaimed.delete(chunk);
+    this.events.closed(chunk);
+  }
+}
+
+const machinesLostError = (): WorkerLostError =>
+  new WorkerLostError(`${MAX_CRASHES} machines were lost while they ran this task`, undefined, MAX_CRASHES, {
+    reason: 'stopped responding',
+    exitCode: undefined,
+  });

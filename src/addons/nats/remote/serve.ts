@@ -1,0 +1,74 @@
+import { checkAll, milliseconds, or, refusal, whole } from '../../../platform/option-rules.js';
+import type { Pool } from '../../../pool/extension.js';
+import { ackWaitRule, type NatsOptions, natsRules } from '../options.js';
+import { Broker } from './broker.js';
+import { Machine } from './machine.js';
+import { Runner } from './runner.js';
+
+/** Options of `serve`. */
+export interface ServeOptions extends NatsOptions {
+  /**
+   * Milliseconds of silence after which a machine or a caller is presumed dead, from 500. Tasks may run longer. The first
+   * machine that serves a name sets it for all. Default 10,000.
+   */
+  readonly ackWait?: number | undefined;
+  /** Maximum running time of a task in milliseconds, above 0, as for `Pool.run`. Default: no limit. */
+  readonly timeout?: number | undefined;
+  /** Number of workers that one task may crash on this machine, a positive integer, as for `Pool.run`. Default 3. */
+  readonly maxAttempts?: number | undefined;
+}
+
+/** A pool that is serving remote callers. */
+export interface PoolServer {
+  /** Resolves once tasks are being fetched. If the server ends before that, it settles like `closed`. */
+  readonly ready: Promise<void>;
+  /**
+   * Resolves when serving has ended, after `close()` or because the pool was closed. Rejects with a `ConnectionError` if
+   * NATS cannot be used, or with the error of a pool that has failed.
+   */
+  readonly closed: Promise<void>;
+  /** Stops fetching, gives unstarted tasks back and finishes the running ones. The pool stays open. Returns `closed`. */
+  close(): Promise<void>;
+}
+
+/**
+ * Runs the tasks of all `remote` workers with the same `name` in a pool. Call it on each machine. It starts at once,
+ * reconnects after outages, and keeps the process alive until it is closed.
+ *
+ * **Backpressure** It fetches a task for each free slot of the pool, and about 10 ms of short tasks in advance. Tasks
+ * that have not started after 50 ms go to other machines.
+ *
+ * **Cancellation** A running task is aborted when its caller cancels it or has been disconnected for `ackWait`. Closing
+ * the pool, for example through `drainOnSignals`, also closes the server gracefully.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ * @typeParam S - the named solvers.
+ * @param pool - what `openPool` returned.
+ * @param options - where the tasks come from.
+ * @returns the running server.
+ * @throws OptionError: `pool` is not an open pool, or an option is unknown or invalid.
+ */
+export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): PoolServer {
+  if (typeof pool?.run !== 'function' || !pool.status$) throw refusal('pool', pool, 'what openPool returned');
+  const { ackWait, timeout, maxAttempts, ...where } = checkAll(options, {
+    ...natsRules(),
+    ackWait: or(ackWaitRule),
+    timeout: or(milliseconds),
+    maxAttempts: or(whole(1)),
+  });
+  const runner = new Runner((task, call) => pool.run(task as never, { ...call, timeout, maxAttempts } as never));
+  const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
+  // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.
+  const closed = machine.closed.then(() => undefined);
+  return {
+    get ready() {
+      return machine.ready.catch(() => closed);
+    },
+    closed,
+    close() {
+      machine.close();
+      return closed;
+    },
+  };
+}

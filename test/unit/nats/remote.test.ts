@@ -1,0 +1,221 @@
+import { type DeadLetter, type OpenPoolOptions, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { remote, type ServeOptions, serve } from 'rearguard/nats';
+import { inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
+import { lastValueFrom, of, toArray } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { warnings } from '../../support/warnings.js';
+import { type MemoryBroker, server } from './memory-broker.js';
+
+vi.mock('../../../src/addons/nats/remote/broker.js', async () => ({
+  Broker: (await import('./memory-broker.js')).MemoryBroker,
+}));
+
+const WHERE = { connection: 'memory', name: 'jobs' };
+const worker = remote<(task: number) => number>(WHERE);
+const numbers = (length: number) => Array.from({ length }, (_, n) => n);
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const delayed = (ms: number, value: number) => new Promise<number>((resolve) => setTimeout(resolve, ms, value));
+const newestClient = () => server.clients.at(-1) as MemoryBroker;
+const fail = (): never => {
+  throw new Error('broken');
+};
+
+let warned: ReturnType<typeof warnings>;
+beforeEach(() => {
+  vi.useFakeTimers();
+  warned = warnings();
+  Object.assign(server, { chunks: new Set(), clients: [], losesAcks: false });
+});
+afterEach(() => void vi.useRealTimers());
+
+function machine(
+  solve: (task: number, context: TaskContext) => unknown,
+  poolOptions: OpenPoolOptions = {},
+  options: Partial<ServeOptions> = {},
+) {
+  const pool = openPool(inlineWorker(solve), { size: 1, ...poolOptions });
+  return { pool, serving: serve(pool, { ...WHERE, ...options }), client: newestClient() };
+}
+
+/** Advances virtual time until the promise is settled. */
+async function settled<V>(promise: Promise<V>): Promise<V> {
+  let isSettled = false;
+  void Promise.allSettled([promise]).then(() => (isSettled = true));
+  for (let ms = 0; !isSettled && ms < 60_000; ms += 20) await pass(20);
+  expect(isSettled).toBe(true);
+  return promise;
+}
+
+const solveAll = (count: number, options: object = {}) =>
+  lastValueFrom(pullFrom(numbers(count)).pipe(solveWith(worker, { ordered: true, ...options }), toArray()));
+
+describe('scheduling', () => {
+  it('runs each task once, and leaves no timer or chunk behind', async () => {
+    const solve = vi.fn((n: number) => n);
+    const machines = [machine(solve), machine(solve, { maxQueue: 0 })];
+    const results = await settled(solveAll(500));
+    expectTypeOf(results).toEqualTypeOf<number[]>();
+    expect(results).toEqual(numbers(500));
+    expect(solve).toHaveBeenCalledTimes(500);
+    await settled(Promise.all(machines.flatMap(({ pool, serving }) => [pool.close(), serving.closed])));
+    await pass(10);
+    expect([vi.getTimerCount(), server.chunks.size, warned]).toEqual([0, 0, []]);
+  });
+
+  it('spreads long tasks that follow short ones over all machines', async () => {
+    const solvers = numbers(4).map(() => vi.fn((n: number) => (n < 400 ? n : delayed(500, n))));
+    for (const solve of solvers) machine(solve);
+    await settled(solveAll(412));
+    expect(solvers.map(({ mock }) => mock.calls.filter(([n]) => n >= 400).length)).toEqual([3, 3, 3, 3]);
+  });
+
+  it.each([
+    [undefined, 20],
+    [3, 3],
+  ])('with concurrency %s, runs %i tasks at a time', async (concurrency, expected) => {
+    let running = 0;
+    let most = 0;
+    const solve = (n: number) => {
+      most = Math.max(most, ++running);
+      return delayed(5, n).finally(() => running--);
+    };
+    machine(solve, { size: 2, concurrency: 10 });
+    await settled(solveAll(200, { concurrency }));
+    expect(most).toBe(expected);
+  });
+
+  it('warns and stops pulling while no machine takes tasks', async () => {
+    const { pool } = machine((n) => n);
+    pool.pause();
+    await pass(200);
+    const rest = numbers(100).values();
+    const last = lastValueFrom(workerPool({ worker, scheduler: rest, queueCapacity: 5, ordered: true }));
+    await pass(4_000);
+    expect(warned.map(([text]) => text)).toEqual([expect.stringContaining('waiting for a machine to serve "jobs"')]);
+    expect(rest.next().value).toBe(6);
+    pool.resume();
+    expect(await settled(last)).toBe(99);
+  });
+
+  it('keeps the order of a key although finished chunks are redelivered', async () => {
+    server.losesAcks = true;
+    const solve = vi.fn((n: number) => delayed(10, n));
+    for (const _ of numbers(2)) machine(solve);
+    await settled(solveAll(20, { key: () => 'same' }));
+    expect(solve.mock.calls.map(([n]) => n)).toEqual(numbers(20));
+  });
+});
+
+describe('failures', () => {
+  it('retries a task, then makes it a dead letter', async () => {
+    const solve = vi.fn((n: number) => (n === 1 ? fail() : n));
+    machine(solve);
+    const deadLetters = vi.fn();
+    expect(await settled(solveAll(3, { retry: 2, deadLetters }))).toEqual([0, 2]);
+    expect(deadLetters.mock.calls).toMatchObject([[{ task: 1, attempts: 3, error: { cause: { message: 'broken' } } }]]);
+    expect(solve).toHaveBeenCalledTimes(5);
+  });
+
+  it('reports a timeout, an unknown solver and values that cannot be cloned', async () => {
+    machine((n) => (n === 0 ? delayed(200, n) : new SharedArrayBuffer(1)), {}, { timeout: 50 });
+    const pool = openPool(remote(WHERE));
+    const calls = [pool.run(0), pool.run(1), pool.run(fail), pool.run(2, { solver: 'other' } as never)];
+    const names = await settled(Promise.all(calls.map((call) => call.catch(({ cause }) => cause.name))));
+    expect(names).toEqual(['TaskTimeoutError', 'DataCloneError', 'DataCloneError', 'OptionError']);
+  });
+
+  it.each([1, 2])('fails no task because %i machines break', async (count) => {
+    for (const _ of numbers(count)) machine((n) => (n < 10 ? n : fail()));
+    machine((n) => delayed(20, n));
+    expect(await settled(solveAll(100))).toEqual(numbers(100));
+    expect(String(warned)).toContain('fail on this machine but succeed on others');
+  });
+
+  it('tries a task that fails everywhere on three machines', async () => {
+    const solve = vi.fn(fail);
+    for (const _ of numbers(4)) machine(solve);
+    expect(await settled(solveAll(10, { deadLetters() {} }))).toEqual([]);
+    expect(solve).toHaveBeenCalledTimes(30);
+  });
+
+  it('fails only the task that kills machines', async () => {
+    let deaths = 0;
+    const restart = (): void => {
+      const solve = (n: number) => {
+        if (n !== 5) return delayed(100, n);
+        deaths++;
+        client.isDown = true;
+        void serving.close();
+        return restart();
+      };
+      const { client, serving } = machine(solve, { concurrency: 4 });
+    };
+    restart();
+    const letters: DeadLetter<number>[] = [];
+    const results = await settled(solveAll(20, { deadLetters: (letter: never) => letters.push(letter) }));
+    expect(letters).toMatchObject([{ task: 5, error: { cause: { name: 'WorkerLostError' } } }]);
+    expect([results.length, deaths]).toEqual([19, 4]);
+  });
+
+  it('stops the tasks of a caller that is gone, which sends them again if it returns', async () => {
+    const signals: AbortSignal[] = [];
+    machine((n, { signal }) => (signals.push(signal) === 1 ? delayed(4_000, n) : n));
+    const results = solveAll(5);
+    await pass(100);
+    newestClient().isDown = true;
+    await pass(5_000);
+    expect([signals.map(({ aborted }) => aborted), server.chunks.size]).toEqual([[true], 0]);
+    newestClient().isDown = false;
+    expect(await settled(results)).toEqual(numbers(5));
+  });
+});
+
+describe('shutdown', () => {
+  it('aborts a cancelled task, and does not start those behind it', async () => {
+    const solve = vi.fn((n: number, _: TaskContext) => delayed(200, n));
+    machine(solve);
+    const pool = openPool(worker);
+    const subscription = of(1, 2, 3).pipe(solveWith(pool)).subscribe();
+    await pass(100);
+    subscription.unsubscribe();
+    expect(await settled(pool.run(4))).toBe(4);
+    expect(solve.mock.calls.map(([n, { signal }]) => `${n} ${signal.aborted}`)).toEqual(['1 true', '4 false']);
+  });
+
+  it('cancels the unstarted tasks of a caller that closes', async () => {
+    machine((n) => delayed(200, n));
+    const pool = openPool(worker);
+    const calls = Promise.all(numbers(3).map((n) => pool.run(n).catch(({ name }) => name)));
+    await pass(100);
+    await settled(pool.close({ waiting: 'cancel' }));
+    expect(await calls).toEqual([0, 'PoolClosedError', 'PoolClosedError']);
+  });
+
+  it.each([
+    ['closes', 5],
+    ['is terminated', 6],
+  ])('hands over the tasks of a machine that %s', async (how, runs) => {
+    const solve = vi.fn((n: number) => delayed(200, n));
+    const { pool, serving } = machine(solve);
+    const results = solveAll(5);
+    await pass(100);
+    await settled(how === 'closes' ? serving.close() : pool.terminate());
+    await settled(serving.closed);
+    machine(solve);
+    expect(await settled(results)).toEqual(numbers(5));
+    expect(solve).toHaveBeenCalledTimes(runs);
+  });
+});
+
+it('rejects unsupported options by name', async () => {
+  const pool = openPool(worker);
+  expect(() => openPool(worker, { isolation: 'process' })).toThrow('isolation is not supported with remote()');
+  expect(() => of(1).pipe(solveWith(worker, { size: 2 }))).toThrow('size is not supported');
+  expect(() => of(1).pipe(solveWith(pool, { onProgress() {} }))).toThrow('onProgress is not supported');
+  expect(() => workerPool({ worker, scheduler: [1] }).resize(2)).toThrow('size is not supported');
+  expect(() => pool.resize(2)).toThrow('size is not supported');
+  expect(() => pool.broadcast(1)).toThrow('broadcast is not supported');
+  await expect(pool.run(1, { timeout: 5 })).rejects.toThrow('pass it to serve()');
+  expect(() => serve(worker as never, WHERE)).toThrow('pool must be what openPool returned');
+});
