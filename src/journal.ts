@@ -1,5 +1,5 @@
 /**
- * Journals: a job goes on where it was after its process was killed. Node, Bun and Deno; nothing to install.
+ * Checkpoints in SQLite: a job resumes after its process was killed. It needs the package `@photostructure/sqlite`.
  *
  * @module rearguard/journal
  * @group Reference

@@ -1,232 +1,67 @@
-import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
-import { crc32 } from 'node:zlib';
+import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { JournalError, readJournal } from 'rearguard/journal';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { DISK, type Disk, JournalFile, LineReader } from '../../src/addons/journal/journal-file.js';
-import { readOutcomes } from '../../src/addons/journal/known-outcomes.js';
+import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { folder, job, numbered } from '../support/journaled.js';
+import { job, numbered, sql } from '../support/journaled.js';
 
 expectNothingLeftBehind();
 
-const flipped = (bytes: Buffer, bit: number): Buffer => {
-  const copy = Buffer.from(bytes);
-  copy[bit >> 3] = (copy[bit >> 3] as number) ^ (1 << (bit & 7));
-  return copy;
-};
-
-/** Returns the warnings from now on. */
-function warnings(): string[] {
-  const found: string[] = [];
-  const listener = ({ message }: Error) => void found.push(message);
-  process.on('warning', listener);
-  onTestFinished(() => void process.off('warning', listener));
-  return found;
+function flipBit(path: string, find: (bytes: Buffer) => number): void {
+  const bytes = readFileSync(path);
+  const offset = find(bytes);
+  bytes[offset] = bytes.readUInt8(offset) ^ 1;
+  writeFileSync(path, bytes);
 }
 
-async function resultsIn(path: string): Promise<unknown[]> {
-  const results: unknown[] = [];
-  for await (const record of readJournal(path)) results.push(...record.results);
-  return results.sort();
-}
+const fruit = { scheduler: ['apple', 'banana', 'cherry'], id: String };
 
-it('each line ends with the CRC-32 of its bytes, however long it is', async () => {
-  const { run, path } = job({
-    scheduler: numbered(40),
-    solve: (n) => 'ä'.repeat(6 * Number(n)) + '!'.repeat(Number(n) % 8),
-  });
+it.each<[string, (path: string) => unknown]>([
+  ['a flipped bit in the header', (path) => flipBit(path, () => 0)],
+  ['a flipped bit in the type of a page', (path) => flipBit(path, () => 4096)],
+  ['a flipped bit in the row count of a page', (path) => flipBit(path, () => 4100)],
+  ['a flipped bit in a result', (path) => flipBit(path, (bytes) => bytes.indexOf('banana!'))],
+  ['a flipped bit in an id', (path) => flipBit(path, (bytes) => bytes.indexOf('banana'))],
+  ['a flipped bit in the index', (path) => flipBit(path, (bytes) => bytes.lastIndexOf('banana'))],
+  ['a flipped bit in the job', (path) => flipBit(path, (bytes) => bytes.indexOf('a function'))],
+  ['an edited row', (path) => sql(path, "UPDATE outcomes SET status = 'failed' WHERE seq = 1")],
+  ['a truncated file', (path) => truncateSync(path, 10_000)],
+])('%s is reported before anything runs, and the file is left as it is', async (_, damage) => {
+  const { run, path } = job(fruit);
   await run();
-  for (const line of readFileSync(path, 'utf8').trimEnd().split('\n')) {
-    expect(Number.parseInt(JSON.parse(line).crc, 16)).toBe(crc32(line.slice(0, line.lastIndexOf(',"crc":'))));
-  }
+  damage(path);
+  const before = readFileSync(path);
+  const { error, ran, results } = await run({ scheduler: ['date'], journal: { replay: 'results' } });
+  expect([error, ran, results, readFileSync(path).equals(before)]).toEqual([expect.any(JournalError), [], [], true]);
+  expect(String(error)).toContain('is corrupt');
+  await expect(readJournal(path).summary()).rejects.toThrow((error as Error).message);
 });
 
-describe('a flipped bit', () => {
-  it('is found wherever it is', async () => {
-    const { run, path } = job({ scheduler: numbered(2) });
-    await run();
-    const whole = readFileSync(path);
-    // No later line says that the disk had the last one, so it is cut off: see below.
-    const lastLines = whole.lastIndexOf('\n', -2);
-    const missed: number[] = [];
-    for (let bit = 0; bit < 8 * lastLines; bit++) {
-      const bytes = flipped(whole, bit);
-      const disk: Pick<Disk, 'readSync'> = {
-        readSync: (_, into, at, count, from) => bytes.copy(into, at, from, from + count),
-      };
-      const file = { path, size: bytes.length, lines: () => new LineReader(disk, 0, 0, bytes.length) };
-      try {
-        Array.from(readOutcomes(file as unknown as JournalFile));
-        missed.push(bit);
-      } catch (error) {
-        if (!String(error).includes('is damaged: line')) missed.push(bit);
-      }
-    }
-    expect(missed).toEqual([]);
-  });
-
-  it.each<[string, (text: string) => number, number[]]>([
-    ['the first byte', () => 0, []],
-    ['the version', (text) => text.indexOf('1'), []],
-    ['the first line break', (text) => text.indexOf('\n'), [0]],
-    ['a result', (text) => text.indexOf('1!'), [1]],
-    ['a checksum', (text) => text.indexOf('"crc"', text.indexOf('1!')) + 9, [1]],
-  ])('in %s is an error whose advice leads to the end of the job', async (_, find, again) => {
-    const { run, path } = job({ scheduler: numbered(3) });
-    await run();
-    const damaged = flipped(readFileSync(path), 8 * find(readFileSync(path, 'latin1')));
-    writeFileSync(path, damaged);
-    const { error, ran } = await run();
-    expect([error, ran, readFileSync(path)]).toEqual([expect.any(JournalError), [], damaged]);
-    await expect(resultsIn(path)).rejects.toThrow((error as Error).message);
-    const line = Number(/line (\d+) is no whole record. Delete that line/.exec(String(error))?.[1]);
-    const rest = damaged.toString().split('\n');
-    writeFileSync(path, rest.filter((_, at) => at !== line - 1).join('\n'));
-    expect(await resultsIn(path)).toHaveLength(3 - again.length);
-    expect(String((await run({ id: String })).error)).toContain('was begun with no option id');
-    expect(await run()).toMatchObject({ ran: again, error: undefined });
-    expect(await resultsIn(path)).toEqual(['0!', '1!', '2!']);
-    expect(readFileSync(path, 'utf8')).toMatch(/^{"rearguard":"journal"/);
-  });
-
-  it('in each of several lines is one error that names them all', async () => {
-    const { run, path } = job({ scheduler: numbered(3), batch: 3 });
-    await run();
-    writeFileSync(path, readFileSync(path, 'utf8').replaceAll('!', ' '));
-    expect(String((await run()).error)).toMatch(/line 2 is no whole record.* Do the same with line \d+, \d+$/);
-  });
-
-  it('in the last line costs no task', async () => {
-    const { run, path } = job({ scheduler: numbered(3) });
-    await run();
-    const whole = readFileSync(path);
-    writeFileSync(path, flipped(whole, 8 * (whole.length - 30)));
-    expect(await run()).toMatchObject({ ran: [], results: [], error: undefined });
-  });
-
-  it('in the last line break is told, and a torn line is not', async () => {
-    const { run, path } = job({ scheduler: numbered(1) });
-    await run();
-    const whole = readFileSync(path);
-    const warned = warnings();
-    for (const cut of [1, 2, 20]) {
-      writeFileSync(path, whole.subarray(0, -cut));
-      await run();
-    }
-    expect(warned).toEqual([]);
-    writeFileSync(path, flipped(whole, 8 * (whole.length - 1)));
-    await run();
-    expect(warned).toEqual([expect.stringMatching(/is damaged from line \d+ on/)]);
-  });
-
-  it('in the only line that names the job is told when that line is gone', async () => {
-    const { run, path } = job({ scheduler: numbered(1), journal: { job: 'May' } });
-    await run();
-    writeFileSync(path, readFileSync(path, 'utf8').replace(/.*\n/, ''));
-    const warned = warnings();
-    await run();
-    expect(warned).toEqual([expect.stringContaining('it now belongs to [a function, May]')]);
-  });
+it.each([
+  ['an acknowledgement', "UPDATE meta SET value = json_set(value, '$.through', 9) WHERE key = 'delivery'"],
+  ['a child task', "UPDATE child_tasks SET task = '5'"],
+])('a change to %s is reported', async (_, statement) => {
+  const { run, path } = job({ scheduler: numbered(1), solve: (task, { enqueue }) => task === 0 && void enqueue(4) });
+  await run({ killAfter: 1 });
+  sql(path, statement);
+  expect(await run()).toMatchObject({ ran: [], error: { message: expect.stringContaining('is corrupt') } });
 });
 
-describe('in the part that was not synced, all is cut off from', () => {
-  const solve = (task: unknown) => String(task).repeat(10_000);
-  const garbage = Buffer.from(Array.from({ length: 4096 }, (_, at) => (at * at) % 251));
-
-  it.each<[string, number, Buffer, number]>([
-    ['a page of zeros inside a record', 12_288, Buffer.alloc(4096), 1],
-    ['a page of zeros over two records', 20_000, Buffer.alloc(4096), 1],
-    ['a page of garbage', 12_288, garbage, 1],
-    ['a first page of zeros', 0, Buffer.alloc(4096), 0],
-  ])('%s, although whole records follow', async (_, at, page, kept) => {
-    const { run, path } = job({ scheduler: numbered(5), solve, journal: { syncMs: 1e6, replay: 'results' } });
-    await run({ killAfter: 4 });
-    const bytes = readFileSync(path);
-    page.copy(bytes, at);
-    writeFileSync(path, bytes);
-    const warned = warnings();
-    if (kept > 0) expect(await resultsIn(path)).toEqual([solve(0)]);
-    const { ran, results, error } = await run();
-    expect([ran, error]).toEqual([[0, 1, 2, 3, 4].slice(kept), undefined]);
-    expect(results).toEqual([0, 1, 2, 3, 4].map(solve));
-    expect(await resultsIn(path)).toEqual(results);
-    expect(warned.at(-1)).toMatch(/is damaged from line \d+ on/);
-  });
-
-  it('the beginning, if there are only zeros, but not if a file of others begins with zeros', async () => {
-    const { run, path } = job({ scheduler: numbered(2) });
-    writeFileSync(path, Buffer.alloc(5000));
-    expect(await run()).toMatchObject({ ran: [0, 1], error: undefined });
-    for (const rest of ['an image', 'an image\nof a disk']) {
-      writeFileSync(path, '\0'.repeat(5000) + rest);
-      expect(String((await run()).error)).toContain('is no journal of rearguard');
-      expect(statSync(path).size).toBe(5000 + rest.length);
-    }
-  });
+it('the error for a corrupt outcome contains the statement that repairs the job', async () => {
+  const { run, path } = job(fruit);
+  await run();
+  flipBit(path, (bytes) => bytes.indexOf('cherry!'));
+  sql(path, String(/DELETE .*/.exec(String((await run()).error))));
+  expect(await run()).toMatchObject({ ran: ['cherry'], results: ['cherry!'], error: undefined });
 });
 
-describe('a run that has lost its lock', () => {
-  it.each([
-    ['to another run', (lock: string) => writeFileSync(lock, 'of another run')],
-    ['which is gone', (lock: string) => rmSync(lock)],
-  ])('%s writes nothing more, delivers nothing more, and leaves the lock alone', async (what, lose) => {
-    const { run, path } = job({ scheduler: numbered(5) });
-    let before = '';
-    const { error, results } = await run({
-      solve(task) {
-        if (task !== 2) return task;
-        lose(`${path}.lock`);
-        before = readFileSync(path, 'utf8');
-        return task;
-      },
-    });
-    expect(String(error)).toMatch(/^JournalError: this run has lost the lock of the journal /);
-    expect(readFileSync(path, 'utf8')).toBe(before);
-    expect(await resultsIn(path)).toEqual(results);
-    expect(existsSync(`${path}.lock`)).toBe(what === 'to another run');
-  });
-
-  it('leaves the file of running tasks to the run that has the lock', async () => {
-    const { run, path } = job({ scheduler: numbered(2) });
-    await run({
-      solve() {
-        for (const file of [`${path}.lock`, `${path}.running`]) {
-          rmSync(file);
-          writeFileSync(file, 'of another run');
-        }
-      },
-    });
-    expect(readFileSync(`${path}.running`, 'utf8')).toBe('of another run');
-  });
-
-  it('cannot spoil the journal with the write in which it was frozen', async () => {
-    const { run, path } = job({ scheduler: numbered(2) });
-    await run();
-    const frozen = DISK.openSync(path, 'r+');
-    const { size } = statSync(path);
-    writeFileSync(`${path}.lock`, JSON.stringify({ pid: 1, host: 'elsewhere' }));
-    utimesSync(`${path}.lock`, 1, 1);
-    expect((await run({ scheduler: numbered(4) })).ran).toEqual([2, 3]);
-    DISK.writeSync(frozen, Buffer.from('{"n":2,'), 0, 7, size);
-    DISK.closeSync(frozen);
-    expect(await resultsIn(path)).toEqual(['0!', '1!', '2!', '3!']);
-  });
-});
-
-it('a sync that falls due during a slow one follows it', () => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const syncs: ((error: null) => void)[] = [];
-  const path = `${folder()}/job.journal`;
-  const lock = { isSeized: false, check() {}, release() {} };
-  const disk: Disk = { ...DISK, fdatasync: (_, done) => syncs.push(done) };
-  const file = new JournalFile(path, path, disk, { lock, syncMs: 200, failed: () => undefined });
-  for (const line of ['a\n', 'b\n']) {
-    file.append(line);
-    vi.advanceTimersByTime(200);
-  }
-  syncs[0]?.(null);
-  syncs[1]?.(null);
-  expect([syncs.length, file.synced]).toEqual([2, 4]);
-  file.abandon();
+it.each<[string, (log: Buffer, offset: number) => Buffer]>([
+  ['missing', (log, offset) => log.subarray(0, offset)],
+  ['zeros', (log, offset) => log.fill(0, offset)],
+  ['partly there', (log, offset) => log.fill(0, offset, offset + 512)],
+])('if the end of the log is %s after a power loss, only its tasks run again', async (_, damage) => {
+  const { run, path } = job({ ...fruit, journal: { replay: 'results' } });
+  await run({ killAfter: 3 });
+  const log = readFileSync(`${path}-wal`);
+  writeFileSync(`${path}-wal`, damage(log, log.indexOf('banana!')));
+  expect(await run()).toMatchObject({ ran: ['banana', 'cherry'], results: ['apple!', 'banana!', 'cherry!'] });
 });

@@ -1,14 +1,12 @@
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type OpenPoolOptions, type Outcome, openPool, type SolveOptions } from 'rearguard';
-import { type FileJournalOptions, readJournal } from 'rearguard/journal';
+import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, lastValueFrom, Subject, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { journalOn } from '../../src/addons/journal/file-journal.js';
-import { DISK, type Disk } from '../../src/addons/journal/journal-file.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { folder } from '../support/journaled.js';
+import { failWrites, folder } from '../support/journaled.js';
 import { collect } from '../support/pipes.js';
 import { waitUntil } from '../support/wait-for.js';
 
@@ -37,8 +35,8 @@ function consumer(given: Options = {}, poolOptions: OpenPoolOptions = {}) {
   const pool = openPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, queueBytes: Infinity, ...poolOptions });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
-  const options = (journal?: FileJournalOptions, disk = DISK): Options => ({
-    journal: journalOn(disk, path, journal),
+  const options = (journal?: FileJournalOptions): Options => ({
+    journal: fileJournal(path, journal),
     id: ({ n }) => String(n),
     payload: ({ n }) => n,
     async processResult(result, { n }) {
@@ -131,21 +129,11 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
   });
 
   it.each([1_000, 'always'] as const)('gives back what a failing disk has not stored (syncMs: %s)', async (syncMs) => {
-    const { pool, run, solved } = consumer({ ordered });
-    const no = new Error('no space');
-    // The header must not fail, or a slow machine would end the stream before it has pulled a message.
-    const disk: Disk =
-      syncMs === 'always'
-        ? { ...DISK, fdatasync: (_, done) => void setImmediate(done, solved.length > 0 ? no : null) }
-        : {
-            ...DISK,
-            writeSync(file, bytes, ...rest) {
-              if (Buffer.from(bytes).includes('"id":')) throw no;
-              return DISK.writeSync(file, bytes, ...rest);
-            },
-          };
+    const { pool, path, run } = consumer({ ordered });
+    await run([]);
+    failWrites(path, 0);
     const messages = upTo(10).map(messageOf);
-    await expect(run(messages, { syncMs }, disk)).rejects.toThrow('no space');
+    await expect(run(messages, { syncMs })).rejects.toThrow('no space');
     expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
     await pool.close();
   });

@@ -5,7 +5,7 @@ import { openPool, workerPool } from 'rearguard';
 import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { isSameJob, jobOf } from '../../src/addons/journal/job/job-identity.js';
+import { isSameJob, jobOf } from '../../src/addons/journal/job-identity.js';
 import { runCommand } from '../support/command.js';
 import { folder, job, numbered } from '../support/journaled.js';
 
@@ -91,24 +91,10 @@ it('force keeps the outcomes, and gives the journal to the new job for good', as
   const { run, path } = job();
   await run({ scheduler: numbered(1), journal: { job: 'May' } });
   expect((await run({ scheduler: numbered(2), journal: { job: 'June', force: true } })).ran).toEqual([1]);
-  await fileJournal(path).compact();
   expect((await run({ scheduler: numbered(3), journal: { job: 'June' } })).ran).toEqual([2]);
   const { error } = await run({ scheduler: numbered(4), journal: { job: 'May' } });
   expect(String(error)).toContain('of [a function, June], not of [a function, May]');
   expect((await readJournal(path).summary()).job).toBe('a function, June');
-});
-
-it.each([false, true])('a journal knows its job after its first line was deleted (forced: %s)', async (isForced) => {
-  const { run, path } = job({
-    scheduler: numbered(2),
-    solve: (task) => (task ? task : Promise.reject(new Error('no'))),
-  });
-  await run({ journal: { job: isForced ? 'April' : 'May' } });
-  await run({ journal: { job: 'May', force: isForced, retryFailed: true } });
-  writeFileSync(path, readFileSync(path, 'utf8').replace(/.*\n/, ''));
-  const { error } = await run({ journal: { job: 'June' } });
-  expect(String(error)).toContain('of [a function, May], not of [a function, June]');
-  expect(await run({ scheduler: numbered(3), journal: { job: 'May' } })).toMatchObject({ ran: [2], error: undefined });
 });
 
 it('the command refuses another --id, goes on with --force, and tells the job', async () => {

@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { mapAsync, openPool, type Pool, pullFrom, type SolveOptions } from 'rearguard';
@@ -7,7 +7,7 @@ import { inlineWorker, type Solve } from 'rearguard/testing';
 import { bufferCount, filter, from, lastValueFrom, map, type Observable, share, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { folder } from '../support/journaled.js';
+import { acknowledged, copyJournal, folder } from '../support/journaled.js';
 import { stuck } from '../support/pipes.js';
 import { waitUntil } from '../support/wait-for.js';
 
@@ -28,8 +28,8 @@ function job(solve: Solve<number, number> = (task) => task, given: Options = {},
   const allStored = () => waitUntil(async () => (await readJournal(path).summary()).done === TASKS.length);
   /** Waits for a note that the first `count` results are taken. Returns the results of the next run after a kill then. */
   const afterKill = async (count: number) => {
-    await waitUntil(() => readFileSync(path, 'utf8').includes(`"without":[[${count},`));
-    copyFileSync(path, `${path}.copy`);
+    await waitUntil(() => acknowledged(path) === count);
+    copyJournal(path, `${path}.copy`);
     return sorted(await next(fileJournal(`${path}.copy`)));
   };
   return { pool, path, options, next, allStored, afterKill };

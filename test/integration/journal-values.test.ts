@@ -1,5 +1,4 @@
 import { deepStrictEqual } from 'node:assert';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { type DeadLetter, openPool, TaskError, workerPool } from 'rearguard';
@@ -7,9 +6,9 @@ import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { fromText } from '../../src/addons/journal/format/value-text.js';
+import { fromText } from '../../src/addons/journal/values/value-text.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { folder, job, numbered } from '../support/journaled.js';
+import { folder, job, numbered, sql } from '../support/journaled.js';
 import { partsOf } from '../support/parts-of.js';
 import { runs } from '../support/property-runs.js';
 
@@ -124,7 +123,7 @@ it('of a view, only its own bytes are in the file', async () => {
   const path = join(folder(), 'job.journal');
   const worker = inlineWorker((views: Buffer[]) => views.length);
   await lastValueFrom(workerPool({ worker, size: 1, scheduler: [task], id: () => 'a', journal: fileJournal(path) }));
-  const text = readFileSync(path, 'utf8');
+  const text = String(sql(path, 'SELECT * FROM outcomes'));
   const [, stored = ''] = /"\$packed":\["(.+?)"/.exec(text) ?? [];
   expect(text.length).toBeLessThan(1000);
   expect(Buffer.from(stored, 'base64').includes(Buffer.alloc(23, 1))).toBe(true);

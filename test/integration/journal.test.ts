@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { openPool, workerPool } from 'rearguard';
@@ -7,7 +7,7 @@ import { inlineWorker, type Solve } from 'rearguard/testing';
 import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { folder, job, numbered, type Task } from '../support/journaled.js';
+import { acknowledged, copyJournal, folder, job, numbered, sql, type Task } from '../support/journaled.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -313,7 +313,7 @@ describe('what the consumer has taken is written down', () => {
   /** The results that the next run would deliver, if the process was killed now. */
   const leftIn = async (path: string): Promise<number[]> => {
     const copy = `${path}.copy`;
-    copyFileSync(path, copy);
+    copyJournal(path, copy);
     const pool = open();
     const left = await lastValueFrom(pool.solve(tasks, { journal: fileJournal(copy), id: String }).pipe(toArray()));
     await pool.close();
@@ -339,20 +339,19 @@ describe('what the consumer has taken is written down', () => {
     const path = join(folder(), 'job.journal');
     const pool = open();
     let processed = 0;
+    const notes: string[] = [];
     const many = [...Array(3_000).keys()];
     const processResult = async (task: number) => {
       processed++;
       if (task % 500 === 100) {
-        const { size } = statSync(path);
-        await waitUntil(() => statSync(path).size > size);
+        await waitUntil(() => acknowledged(path) === task);
+        notes.push(String(sql(path, "SELECT value FROM meta WHERE key = 'delivery'")));
       }
       return task;
     };
     const options = { journal: fileJournal(path), id: String, resultCapacity: 3_000, processResult };
     await lastValueFrom(pool.solve(many, options));
     await pool.close();
-    const lines = readFileSync(path, 'utf8').split('\n');
-    const notes = lines.filter((line) => line.startsWith('{"taken"'));
     expect(notes.some((line) => line.includes('[['))).toBe(true);
     expect(Math.max(...notes.map(({ length }) => length))).toBeLessThan(200);
     expect(processed).toBe(3_000);
@@ -385,9 +384,7 @@ describe('what the consumer has taken is written down', () => {
     })();
     for await (const task of pool.iterate(endless, { journal: fileJournal(path), id: String })) {
       if (task !== 50) continue;
-      // The next record of what was taken comes while the loop waits here. So may further outcomes.
-      const { size } = statSync(path);
-      await waitUntil(() => readFileSync(path).includes('{"taken"', size));
+      await waitUntil(() => acknowledged(path) === 50);
       left = await leftIn(path);
       break;
     }
@@ -413,11 +410,7 @@ it('a job with one long task behind goes on without pulling what is done', async
   };
   const { run, path } = job({ scheduler: (from) => scheduler(from), batch: 'auto' });
   await run();
-  const lines = readFileSync(path, 'utf8').split('\n');
-  writeFileSync(
-    path,
-    lines.filter((line) => !line.startsWith('{"n":5,') && !line.startsWith('{"n":15000,')).join('\n'),
-  );
+  sql(path, 'DELETE FROM outcomes WHERE number IN (5, 15000)');
   pulled.length = 0;
   const { ran } = await run();
   expect(ran).toEqual([5, 15_000]);
@@ -436,20 +429,6 @@ it('a consumer that leaves while old results come again stops that, and nothing 
   const { results } = await run({ journal, processResult, signal: leave.signal });
   expect(results.length).toBeLessThan(30_000);
   expect(await run({ journal })).toMatchObject({ results: { length: 30_000 }, ran: [] });
-});
-
-it('compact() keeps every outcome, and what the consumer has not taken', async () => {
-  const { run, path } = job({ scheduler: numbered(50) });
-  await run({ killAfter: 20 });
-  const before = await records(path);
-  await fileJournal(path).compact();
-  expect(await records(path)).toEqual(before);
-  const { ran } = await run();
-  expect(ran).toEqual(numbered(50)(before.length));
-  const size = readFileSync(path).length;
-  await fileJournal(path).compact();
-  expect(readFileSync(path).length).toBeLessThan(size);
-  expect(await run()).toMatchObject({ ran: [], results: [] });
 });
 
 it('runs a task of an ordered job behind which more stored results wait than resultCapacity', async () => {

@@ -6,7 +6,7 @@ import { openPool, type Pool, type PoolOptions, solveWith, type TaskError, worke
 import { fileJournal } from 'rearguard/journal';
 import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fromText, toText } from '../../src/addons/journal/format/value-text.js';
+import { fromText, toText } from '../../src/addons/journal/values/value-text.js';
 import { Money, NoFunds, serializer } from '../fixtures/threads-js/money.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, fixture, latest } from '../support/mission.js';

@@ -1,12 +1,11 @@
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type DeadLetter, type WorkerPoolOptions, workerPool } from 'rearguard';
-import type { FileJournalOptions } from 'rearguard/journal';
+import { type FileJournalOptions, fileJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { onTestFinished } from 'vitest';
-import { journalOn } from '../../src/addons/journal/file-journal.js';
-import { DISK, type Disk } from '../../src/addons/journal/journal-file.js';
+import { Database } from '../../src/addons/journal/storage/database.js';
 
 /** An empty folder that is gone after the test. */
 export function folder(): string {
@@ -15,12 +14,43 @@ export function folder(): string {
   return path;
 }
 
+/** Copies a journal as a kill at this moment would leave it. */
+export function copyJournal(from: string, to: string): void {
+  copyFileSync(from, to);
+  if (existsSync(`${from}-wal`)) copyFileSync(`${from}-wal`, `${to}-wal`);
+}
+
+/** Runs one statement on a journal, whose schema name is `db`, and returns the rows as arrays. */
+export function sql(path: string, statement: string): unknown[][] {
+  const database = new Database(path);
+  try {
+    return Array.from(database.iterate<object>(statement), Object.values);
+  } finally {
+    database.close();
+  }
+}
+
+/** Returns how many outcomes are saved as acknowledged, up to the first that is not. */
+export const acknowledged = (path: string): unknown =>
+  sql(
+    path,
+    "SELECT ifnull(value ->> '$.except[0][0]', (value ->> 'through') + 1) FROM meta WHERE key = 'delivery'",
+  )[0]?.[0];
+
+/** Makes an existing journal reject outcomes beyond the first `count`. Returns the function that undoes this. */
+export function failWrites(path: string, count: number): () => void {
+  sql(
+    path,
+    `CREATE TRIGGER db.no_space AFTER INSERT ON outcomes WHEN new.seq >= ${count} BEGIN SELECT RAISE(ABORT, 'no space'); END`,
+  );
+  return () => void sql(path, 'DROP TRIGGER no_space');
+}
+
 export type Task = string | number;
 
 export interface JobOptions extends Omit<Partial<WorkerPoolOptions<Task, unknown>>, 'journal' | 'worker'> {
   readonly solve?: Solve<Task, unknown>;
   readonly journal?: FileJournalOptions;
-  readonly disk?: Disk;
   /** The process is killed when the consumer has got so many results: what is in the file then is all that the next run has. */
   readonly killAfter?: number;
   /** The process is killed when this resolves. */
@@ -41,14 +71,7 @@ export function job(defaults: JobOptions = {}) {
   const home = folder();
   const path = join(home, 'job.journal');
   const run = async (options: JobOptions = {}): Promise<Run> => {
-    const {
-      solve = (task: Task) => `${task}!`,
-      journal,
-      disk = DISK,
-      killAfter,
-      killWhen,
-      ...rest
-    } = { ...defaults, ...options };
+    const { solve = (task: Task) => `${task}!`, journal, killAfter, killWhen, ...rest } = { ...defaults, ...options };
     const ran: Task[] = [];
     const results: unknown[] = [];
     const letters: DeadLetter<Task>[] = [];
@@ -64,11 +87,11 @@ export function job(defaults: JobOptions = {}) {
         if (!isKilled) ran.push(task);
         return solve(task, context);
       }),
-      journal: journalOn(disk, path, journal),
+      journal: fileJournal(path, journal),
     });
     const kill = (): void => {
       isKilled = true;
-      copyFileSync(path, snapshot);
+      copyJournal(path, snapshot);
     };
     const error = await new Promise<unknown>((resolve) => {
       const subscription = pool$.subscribe({
@@ -86,7 +109,7 @@ export function job(defaults: JobOptions = {}) {
         resolve(pool$.terminate());
       });
     });
-    if (isKilled) copyFileSync(snapshot, path);
+    if (isKilled) copyJournal(snapshot, path);
     return { results, ran, letters, error };
   };
   return { path, run };

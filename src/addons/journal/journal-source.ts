@@ -1,367 +1,314 @@
 import { warn } from '#platform';
-import type {
-  HandoverWatch,
-  OpenSource,
-  Restored,
-  Source,
-  SourceSink,
-  SourceStartOptions,
-} from '../../base/contract/source.js';
-import type { Task } from '../../base/contract/task.js';
-import { describeThrown } from '../../base/errors/describe-thrown.js';
-import { describeValue } from '../../base/errors/describe-value.js';
-import { Redeliveries } from './delivery/redeliveries.js';
-import { childText, idText, numberText } from './format/record-text.js';
-import type { KnownOutcomes } from './known-outcomes.js';
-import { DONE, SEEN } from './known-tasks.js';
-import { LONG_ROW, SeekableSource } from './seekable-source.js';
-import type { OutcomesByName, StoredOutcome } from './stored-outcomes.js';
-import type { TaskNames } from './task-names.js';
+import type { MemberState } from '../../base/contract/quorum.js';
+import type { HandoverWatch, OpenSource, Source, SourceSink, SourceStartOptions } from '../../base/contract/source.js';
+import { Replay } from './delivery/replay.js';
+import type { JournalRun, RunListener } from './journal-run.js';
+import { storageError } from './storage/journal-reader.js';
+import type { ChildRow } from './storage/schema.js';
+import { TaskFilter } from './task-filter.js';
+import { decodeValue } from './values/outcome-codec.js';
+
+/** A numbered scheduler is reopened further on if that skips more than this many tasks. */
+const SEEK_DISTANCE = 1000;
+/** The source yields to the event loop after this many milliseconds, but not within its first few steps. */
+const TURN_MS = 10;
+const MIN_STEPS = 32;
 
 const SILENCE_MS = 10_000;
-const SILENT =
+const SILENCE_WARNING =
   'the journal has passed over tasks that were done, and the scheduler has sent nothing since. If they are messages of a broker, it waits for their acknowledgement: acknowledge in onOutcome, which hears of these tasks too';
 
-/** What the source needs of the run that it belongs to. */
-export interface SourceRun {
-  readonly names: TaskNames;
-  readonly isOrdered: boolean;
-  readonly skipsRepeatedIds: boolean;
-  /** The tasks are messages of a broker. None is passed over: one that is done gets its stored outcome. */
-  readonly acknowledges: boolean;
-  /** Returns the outcome with which such a task is answered, if it has one. */
-  outcomeOf(name: string): StoredOutcome | undefined;
-  /** Returns the name of a task; undefined if tasks are known by their number. */
-  readonly id: ((task: unknown) => string) | undefined;
-  /**
-   * Opens the journal. `known` is called with what it holds, perhaps before this returns. Returns what gives it up.
-   */
-  begin(known: (outcomes: KnownOutcomes) => void, failed: (error: unknown) => void): () => void;
-  problem(message: string, cause?: unknown): Error;
-  /** The outcomes of earlier runs that an ordered stream delivers again, each when the turn of its task has come. */
-  readonly inOrder: OutcomesByName | undefined;
-  /** Delivers outcomes of earlier runs. */
-  announce(outcomes: readonly StoredOutcome[], deliver: (restored: Restored) => void): void;
-  /** Fails a task that has no name. Nothing is stored. @throws the cause, if nobody takes failed tasks */
-  failNameless(task: unknown, index: number, cause: Error, deliver: (restored: Restored) => void): void;
-  /** Whether the consumer has enough of them for now. If so, `goOn` is called later. */
-  waitForRoom(goOn: () => void): boolean;
-  /** Delivers outcomes of earlier runs, then calls `done`. Returns what gives it up. */
-  restore(deliver: (restored: Restored) => void, done: () => void, failed: (error: unknown) => void): () => void;
-}
+/**
+ * Work in small steps. It yields `'wait'` if it cannot continue until the pool, the scheduler or the consumer acts, and a
+ * number to request that many tasks.
+ */
+type Steps = Generator<'wait' | number | undefined, void>;
 
-/** Gives the pool the tasks that have no outcome: first the child tasks that are left, then those of the scheduler. */
-export class JournalSource extends SeekableSource implements SourceSink<unknown> {
-  private readonly run: SourceRun;
-  private readonly sink: SourceSink<unknown>;
+/** Stands between the scheduler and the pool, and gives the pool what remains of the job. `feed` has the sequence. */
+export class JournalSource implements Source, SourceSink<unknown>, RunListener {
+  private readonly run: JournalRun;
+  private readonly pool: SourceSink<unknown>;
   private readonly stage: SourceStartOptions['stage'];
-  private readonly redeliveries: Redeliveries;
-  private known: KnownOutcomes | undefined;
-  private children: [number, unknown][] = [];
-  private isWanted = false;
-  private isRestoring = false;
-  private isReady = false;
-  private giveUp: (() => void) | undefined;
+  private readonly openScheduler: (from?: number) => Source;
+  private readonly steps = this.feed();
+  private scheduler: Source | undefined;
+  private filter: TaskFilter | undefined;
+  /** Tasks of the scheduler that the filter has not seen yet. */
+  private inbox: unknown[] = [];
+  /** The number of tasks that the pool still wants, and the number that the scheduler still owes. */
+  private credits = 0;
+  private requested = 0;
+  /** Set once the scheduler has ended. It passes the completion or the error on to the pool. */
+  private ending: (() => void) | undefined;
+  private hasLeftovers = true;
+  private awaitsConsumer = false;
+  private isInStep = false;
+  private isClosed = false;
+  private nextTurn: ReturnType<typeof setImmediate> | undefined;
   private silence: ReturnType<typeof setTimeout> | undefined;
   private hasWarned = false;
-  /** Whether the option `id` has given a name in this run, and whether it has failed to. */
-  private hasNamed = false;
-  private hasNameless = false;
-  /** Number of tasks from which those without an outcome are being picked. */
-  private picking = 0;
-  /** Number of tasks that the pool has got. */
-  private index = 0;
-  private readonly encoder = new TextEncoder();
-  private bytes = new Uint8Array(256);
-
-  private readonly passRestored = (restored: Restored): void => {
-    this.index += restored.values.length;
-    this.sink.restored?.(restored);
-  };
-  private readonly refuse = (error: unknown): void => this.stop(() => this.sink.fail(error));
+  /** The number of scheduler threads that have not stopped. Each seek may start one. */
+  private threads = 0;
+  private reportState: ((state: MemberState) => void) | undefined;
 
   constructor(
-    run: SourceRun,
-    openInner: OpenSource<unknown>,
-    sink: SourceSink<unknown>,
-    sourceOptions: Partial<SourceStartOptions> | undefined,
+    run: JournalRun,
+    open: OpenSource<unknown>,
+    pool: SourceSink<unknown>,
+    options?: Partial<SourceStartOptions>,
   ) {
-    super(openInner, sourceOptions);
     this.run = run;
-    this.redeliveries = new Redeliveries(run.isOrdered);
-    this.sink = sink;
-    this.stage = sourceOptions?.stage;
-  }
-
-  open(): this {
-    this.giveUp = this.run.begin((known) => {
-      this.known = known;
-      this.children = [...known.children];
-      this.restore();
-    }, this.refuse);
-    // A scheduler that pushes is opened at once, so that it loses nothing.
-    if (this.run.id && !this.isClosed) this.inner ??= this.openInner(this);
-    return this;
+    this.pool = pool;
+    this.stage = options?.stage;
+    this.openScheduler = (from) => open(this, options, from);
+    run.listener = this;
+    this.advance();
+    // A scheduler that pushes would lose tasks if it were opened only after the journal is verified.
+    if (run.options.id && !this.isClosed) this.scheduler = this.openScheduler();
   }
 
   get handovers(): HandoverWatch | undefined {
-    return this.sink.handovers;
+    return this.pool.handovers;
   }
 
-  /** If tasks have ids, the scheduler is opened only once, with this source. */
-  override get watch(): Source['watch'] {
-    const { inner } = this;
-    return this.run.id ? inner?.watch && ((report) => inner.watch?.(report)) : super.watch;
+  get dropped(): number {
+    return this.scheduler?.dropped ?? 0;
+  }
+
+  get isPaged(): boolean | undefined {
+    return this.scheduler?.isPaged;
+  }
+
+  get released(): Promise<void> | undefined {
+    return this.scheduler?.released;
   }
 
   get upstream(): Source['upstream'] {
-    return this.run.id && this.inner?.upstream;
+    return this.run.options.id && this.scheduler?.upstream;
+  }
+
+  get watch(): Source['watch'] {
+    if (this.run.options.id) return this.scheduler?.watch?.bind(this.scheduler);
+    return (report) => {
+      report('busy');
+      this.reportState = report;
+      this.reportIfStopped();
+    };
   }
 
   isSpent(): boolean {
-    return this.isReady && this.children.length + this.redeliveries.size === 0 && (this.inner?.isSpent?.() ?? false);
+    return !this.hasLeftovers && this.buffered === 0 && (this.scheduler?.isSpent?.() ?? false);
   }
 
   request(count: number): void {
     this.credits += count;
-    this.isWanted = true;
-    if (this.isReady) this.pump();
-    else this.restore();
+    this.advance();
   }
 
-  override revokeCredits(): number {
-    return super.revokeCredits(this.picking + this.redeliveries.size);
+  revokeCredits(): number {
+    this.requested -= this.scheduler?.revokeCredits?.() ?? 0;
+    const unused = Math.max(0, this.credits - this.requested - this.buffered);
+    this.credits -= unused;
+    return unused;
   }
 
-  /** Tasks that are known by their number are made again by the next run. */
+  /** Numbered tasks need no draining, because the next run creates them again. */
   drain(): boolean {
-    return Boolean(this.run.id && this.isReady && !this.isClosed && this.inner?.drain?.());
+    const { id, ordered } = this.run.options;
+    const isPulling = this.filter && (ordered || !this.hasLeftovers);
+    return Boolean(id && isPulling && !this.isClosed && this.scheduler?.drain?.());
   }
 
-  override close(): void {
+  close(): void {
     if (this.isClosed) return;
+    this.isClosed = true;
+    clearImmediate(this.nextTurn);
     clearTimeout(this.silence);
-    this.giveUp?.();
-    this.dropRedeliveries();
-    super.close();
+    this.giveBack([...(this.filter?.waiting.splice(0) ?? []), ...this.inbox.splice(0)]);
+    this.scheduler?.close();
+    this.reportIfStopped();
   }
 
   next(tasks: unknown[]): void {
-    this.asked -= tasks.length;
-    this.accept(tasks);
-  }
-
-  /** Answers the redelivered messages that waited for the outcomes of these tasks. */
-  stored(tasks: readonly Task[]): void {
-    if (this.redeliveries.settle(tasks) && !this.isClosed) this.accept(this.redeliveries.takeAll());
-  }
-
-  /** Cancelled tasks get no stored outcome, so messages that wait for one would hold their credits forever. */
-  cancelled(tasks: readonly Task[]): void {
-    if (!this.redeliveries.settle(tasks)) return;
-    this.dropRedeliveries();
-    this.pump();
-  }
-
-  private dropRedeliveries(): void {
-    const held = this.redeliveries.takeAll();
-    if (held.length > 0) this.stage?.drop?.(held);
-  }
-
-  private accept(tasks: unknown[]): void {
-    const numbers = this.known?.numbers;
-    if (!this.run.id && this.number >= (numbers?.end ?? 0)) {
-      this.run.names.countFrom(this.index, this.number);
-      this.number += tasks.length;
-      this.deliver(tasks);
-      return this.pump();
-    }
-    const fresh: unknown[] = [];
-    let problem: { readonly error: unknown } | undefined;
-    this.picking = tasks.length;
-    try {
-      if (this.run.acknowledges) this.answer(tasks, fresh);
-      else this.pick(tasks, fresh);
-    } catch (error) {
-      problem = { error };
-    }
-    this.picking = 0;
-    if (fresh.length < tasks.length) this.handovers?.forget();
-    if (this.inner?.isPushed && !this.answersTasks) this.watchSilence(fresh.length < tasks.length);
-    this.deliver(fresh);
-    if (problem) return this.stop(() => this.sink.fail(problem.error));
-    const missing = this.run.id ? 0 : (numbers?.nextMissing(this.number) ?? 0);
-    if (missing - this.number > LONG_ROW && !this.run.inOrder?.size && !this.isClosed) this.seek(missing, this);
-    this.pump();
+    this.requested -= tasks.length;
+    for (const task of tasks) this.inbox.push(task);
+    this.advance();
   }
 
   end(): void {
-    this.ending = () => this.sink.end();
-    this.pump();
+    this.ending = () => this.pool.end();
+    this.advance();
   }
 
   fail(error: unknown): void {
-    this.ending = () => this.sink.fail(error);
-    this.pump();
+    this.ending = () => this.pool.fail(error);
+    this.advance();
   }
 
-  /** Whether tasks of the scheduler may get an outcome without using a credit. */
-  private get answersTasks(): boolean {
-    return this.run.acknowledges || this.hasNameless;
+  settled(how: 'stored' | 'cancelled'): void {
+    const messages = this.filter?.takeUnblocked() ?? [];
+    if (messages.length === 0) return;
+    if (how === 'stored') this.inbox = [...messages, ...this.inbox];
+    else this.giveBack(messages);
+    this.advance();
   }
 
-  /** A broker sends no more while its messages are not acknowledged, and nothing else would show why. */
-  private watchSilence(hasPassedOver: boolean): void {
-    clearTimeout(this.silence);
-    if (!hasPassedOver || this.hasWarned || this.isClosed) return;
-    this.silence = setTimeout(() => {
-      this.hasWarned = this.asked > 0;
-      if (this.hasWarned) warn(SILENT);
-    }, SILENCE_MS).unref();
+  consumed(): void {
+    // Replaying right now could overtake the result that the consumer is being given.
+    if (this.awaitsConsumer) this.advanceLater();
   }
 
-  /** Delivers what is left of earlier runs. The pool takes nothing before its first request. */
-  private restore(): void {
-    if (!this.known || !this.isWanted || this.isRestoring || this.isClosed) return;
-    this.isRestoring = true;
-    this.giveUp = this.run.restore(this.passRestored, () => this.start(), this.refuse);
+  /** The number of tasks that were pulled, and have not reached the pool. */
+  private get buffered(): number {
+    return this.inbox.length + (this.filter ? this.filter.batch.length + this.filter.waiting.length : 0);
   }
 
-  /** The journal was read, and the outcomes of earlier runs were delivered. */
-  private start(): void {
-    this.isReady = true;
-    const missing = this.known?.numbers.nextMissing(0) ?? 0;
-    // A task whose outcome is delivered again has its place in the order, so it is pulled as well.
-    if (!this.run.id) this.seek(Math.min(missing, this.run.inOrder?.firstNumber ?? missing), this);
-    this.pump();
-  }
-
-  /** Asks for tasks, as far as the pool wants them. */
-  private pump(): void {
-    if (!this.isReady || this.isClosed) return;
-    const { inOrder, isOrdered } = this.run;
-    if (inOrder && this.run.waitForRoom(() => this.pump())) return;
-    // In an ordered stream, child tasks come after the tasks that were pulled before their parent was done.
-    const isTurnOfChildren = !isOrdered || this.ending !== undefined;
-    for (let next = isTurnOfChildren && inOrder?.takeAny(); next; next = inOrder?.takeAny()) {
-      this.run.announce([next], this.passRestored);
-      if (this.isClosed || this.run.waitForRoom(() => this.pump())) return;
-    }
-    if (isTurnOfChildren && this.children.length > 0 && this.credits > 0) {
-      const next = this.children.splice(0, this.credits);
-      for (const [at, [number]] of next.entries()) this.run.names.setPulled(this.index + at, childText(number));
-      this.deliver(next.map(([, value]) => value));
-    }
-    if (this.isClosed || (isTurnOfChildren && this.children.length > 0)) return;
-    if (this.ending && this.redeliveries.size === 0) return this.stop(this.ending);
-    if (this.answersTasks && this.run.waitForRoom(() => this.pump())) return;
-    this.ask(this.redeliveries.size);
-  }
-
-  private deliver(tasks: unknown[]): void {
-    if (tasks.length === 0 || this.isClosed) return;
-    this.credits -= tasks.length;
-    this.index += tasks.length;
-    this.sink.next(tasks);
-  }
-
-  /** Adds the tasks that have no outcome to `fresh`. @throws JournalError: a name is wrong */
-  private pick(tasks: unknown[], fresh: unknown[]): void {
-    const { id, names } = this.run;
-    const known = this.known as KnownOutcomes;
-    for (const task of tasks) {
-      const index = this.index + fresh.length;
-      if (id) {
-        const name = this.nameOf(id, task);
-        if (typeof name !== 'string') {
-          this.deliver(fresh.splice(0));
-          if (this.isClosed) return;
-          this.run.failNameless(task, this.index, name, this.passRestored);
-          continue;
-        }
-        const { written = 0 } = this.encode(name);
-        const state = known.names.see(this.bytes, written);
-        if (state === SEEN) {
-          if (this.run.skipsRepeatedIds) continue;
-          throw this.run.problem(
-            `two tasks have the id ${name}: give each task its own, or set repeatedIds (--repeated-ids) to "skip". Messages of a broker may come twice if you acknowledge them in onOutcome`,
-          );
-        }
-        if (state === DONE) {
-          this.announceInOrder(idText(name), fresh);
-          continue;
-        }
-        names.setPulled(index, idText(name));
-      } else {
-        const number = this.number++;
-        if (known.numbers.has(number)) {
-          this.announceInOrder(numberText(number), fresh);
-          continue;
-        }
-        names.setPulled(index, numberText(number));
-      }
-      fresh.push(task);
-    }
-  }
-
-  /** Like `pick`, and delivers the outcomes of the others. What is left at an error or the end is given back. */
-  private answer(tasks: unknown[], fresh: unknown[]): void {
+  private *feed(): Steps {
     const { run } = this;
-    let at = 0;
-    try {
-      for (; at < tasks.length && !this.isClosed; at++) {
-        const task = tasks[at];
-        const name = this.nameOf(run.id as (task: unknown) => string, task);
-        if (this.redeliveries.hold(task, name)) continue;
-        const outcome = typeof name === 'string' ? run.outcomeOf(name) : undefined;
-        if (typeof name === 'string' && !outcome) {
-          this.redeliveries.track(this.index + fresh.length, name);
-          run.names.setPulled(this.index + fresh.length, idText(name));
-          fresh.push(task);
-          continue;
-        }
-        this.deliver(fresh.splice(0));
-        if (this.isClosed) return;
-        if (outcome) run.announce([{ ...outcome, given: { task } }], this.passRestored);
-        else run.failNameless(task, this.index, name as Error, this.passRestored);
+    yield* run.open();
+    const replay = new Replay(run);
+    const children = run.journal.unfinishedChildren();
+    // The pool accepts nothing before its first request.
+    while (this.credits === 0) yield 'wait';
+    const filter = new TaskFilter(run, replay, {
+      next: (tasks) => {
+        this.credits -= tasks.length;
+        if (this.isClosed) this.giveBack(tasks);
+        else this.pool.next(tasks);
+      },
+      restored: (outcome) => (this.isClosed ? this.giveBack([...outcome.values]) : this.pool.restored?.(outcome)),
+    });
+    this.filter = filter;
+    if (!run.options.ordered) yield* this.feedLeftovers(filter, replay, children);
+    yield* this.feedScheduled(filter, replay);
+    if (run.options.ordered) yield* this.feedLeftovers(filter, replay, children);
+    this.close();
+    this.ending?.();
+  }
+
+  /** Passes on what earlier runs have left: outcomes to replay, and then child tasks to execute. */
+  private *feedLeftovers(filter: TaskFilter, replay: Replay, children: Iterable<ChildRow>): Steps {
+    for (let next = replay.next(); !next.done; next = replay.next()) {
+      filter.restore(next.value);
+      yield* this.waitForConsumer(replay);
+    }
+    for (const { child, task } of children) {
+      while (this.credits <= 0) yield 'wait';
+      filter.execute(decodeValue(task, this.run.serializer), { kind: 'child', value: child });
+      filter.flush();
+      yield;
+    }
+    this.hasLeftovers = false;
+    yield;
+  }
+
+  private *feedScheduled(filter: TaskFilter, replay: Replay): Steps {
+    while (!this.ending || this.buffered > 0) {
+      if (this.inbox.length > 0) {
+        this.filterInbox(filter, replay);
+        yield* this.waitForConsumer(replay);
+      } else if (this.ending || this.credits <= this.requested + this.buffered) yield 'wait';
+      else {
+        if (!this.run.options.id) this.seek(filter, replay.nextNeeded(filter.number));
+        const count = this.credits - this.requested - this.buffered;
+        this.requested += count;
+        yield count;
       }
-    } finally {
-      const left = [...(this.isClosed ? fresh : []), ...tasks.slice(at)];
-      if (left.length > 0) this.stage?.drop?.(left);
     }
   }
 
-  /** Delivers the outcome of a task that an earlier run has solved, after the tasks before it. */
-  private announceInOrder(name: string, fresh: unknown[]): void {
-    const outcome = this.run.inOrder?.take(name);
-    if (!outcome) return;
-    this.deliver(fresh.splice(0));
-    this.run.announce([outcome], this.passRestored);
+  private *waitForConsumer(replay: Replay): Steps {
+    yield;
+    this.awaitsConsumer = true;
+    while (replay.isFull) yield 'wait';
+    this.awaitsConsumer = false;
   }
 
-  /** Returns the name of a task as JSON, or why it has none. @throws JournalError: the function itself is wrong */
-  private nameOf(id: (task: unknown) => string, task: unknown): string | Error {
-    let name: unknown;
+  private filterInbox(filter: TaskFilter, replay: Replay): void {
+    let hasSkipped = false;
+    while (this.inbox.length > 0 && !replay.isFull) {
+      const task = this.inbox.shift();
+      try {
+        if (filter.add(task)) continue;
+      } catch (error) {
+        this.inbox.unshift(task);
+        filter.flush();
+        throw error;
+      }
+      hasSkipped = true;
+      this.handovers?.forget();
+    }
+    if (this.scheduler?.isPushed && !this.run.isFromBroker) this.watchSilence(hasSkipped);
+    filter.flush();
+  }
+
+  /** Runs `feed` until it has to wait. A call from inside a step does nothing, because the next step sees the change. */
+  private advance(): void {
+    if (this.isInStep) return;
+    const deadline = performance.now() + TURN_MS;
+    for (let count = 0; !this.isClosed; count++) {
+      if (count >= MIN_STEPS && performance.now() >= deadline) return this.advanceLater();
+      const step = this.step();
+      if (step === 'wait') return;
+      // Between steps, tasks reach the pool as they are produced, so it can revoke the request if they are large.
+      if (step !== undefined) this.scheduler?.request(step);
+    }
+  }
+
+  private step(): 'wait' | number | undefined {
+    this.isInStep = true;
     try {
-      name = id(task);
+      return this.steps.next().value ?? undefined;
     } catch (error) {
-      this.hasNameless = true;
-      return this.run.problem(`the option id threw: ${describeThrown(error)}`, error);
+      this.close();
+      this.pool.fail(storageError(this.run.settings.path, this.filter ? 'read' : 'opened', error));
+      return 'wait';
+    } finally {
+      this.isInStep = false;
     }
-    if (typeof name === 'string') {
-      this.hasNamed = true;
-      return JSON.stringify(name);
-    }
-    const problem = this.run.problem(`the option id must return a string: it returned ${describeValue(name)}`);
-    // One task may lack its field. But after a number or a promise for the first task, all others would fail too.
-    if (!this.hasNamed && name !== undefined && name !== null) throw problem;
-    this.hasNameless = true;
-    return problem;
   }
 
-  private encode(name: string): { readonly written?: number } {
-    // A character takes at most three bytes.
-    if (3 * name.length > this.bytes.length) this.bytes = new Uint8Array(6 * name.length);
-    return this.encoder.encodeInto(name, this.bytes);
+  private advanceLater(): void {
+    if (this.isClosed) return;
+    this.nextTurn ??= setImmediate(() => {
+      this.nextTurn = undefined;
+      this.advance();
+    });
+  }
+
+  /** Opens the scheduler at a task number, unless it is almost there. */
+  private seek(filter: TaskFilter, number: number): void {
+    if (this.scheduler && number - filter.number <= SEEK_DISTANCE) return;
+    this.scheduler?.close();
+    filter.number = number;
+    this.requested = 0;
+    this.scheduler = this.openScheduler(number);
+    if (this.isClosed) this.scheduler.close();
+    if (!this.scheduler.watch) return;
+    this.threads++;
+    this.scheduler.watch((state) => {
+      if (state !== 'stopped' && state !== 'lost') return;
+      this.threads--;
+      this.reportIfStopped();
+    });
+  }
+
+  private reportIfStopped(): void {
+    if (this.isClosed && this.threads === 0) this.reportState?.('stopped');
+  }
+
+  /** Reports messages that never entered the pool to `onOutcome`, as cancelled. */
+  private giveBack(messages: unknown[]): void {
+    if (this.run.isFromBroker && messages.length > 0) this.stage?.drop?.(messages);
+  }
+
+  /** A broker stops sending while its messages are unacknowledged, and nothing else would show why. */
+  private watchSilence(hasSkipped: boolean): void {
+    clearTimeout(this.silence);
+    if (!hasSkipped || this.hasWarned || this.isClosed) return;
+    this.silence = setTimeout(() => {
+      this.hasWarned = this.requested > 0;
+      if (this.hasWarned) warn(SILENCE_WARNING);
+    }, SILENCE_MS).unref();
   }
 }

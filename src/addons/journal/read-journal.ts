@@ -1,20 +1,21 @@
-import { closeSync, fstatSync, openSync } from 'node:fs';
+import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { DurationHistogram } from '../../base/collections/histogram.js';
 import type { FailedAttempt } from '../../base/contract/outcome.js';
 import type { Percentiles } from '../../base/contract/pool-status.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import { checkAll } from '../../platform/option-rules.js';
 import { serializerRule } from '../../pool/extension.js';
-import { judgeRest } from './format/damaged-lines.js';
-import { parse, RecordScan } from './format/record-scan.js';
-import type { Header, Job } from './format/record-text.js';
-import { fromText } from './format/value-text.js';
-import { inTurns } from './in-turns.js';
-import { canReadJob, jobName, OTHER_SERIALIZER } from './job/job-identity.js';
+import { canReadJob, jobName, OTHER_SERIALIZER } from './job-identity.js';
 import { JournalError } from './journal-error.js';
-import { DISK, LineReader } from './journal-file.js';
-import { readHeader } from './known-outcomes.js';
-import { historyOf, type OutcomeRecord } from './stored-outcomes.js';
+import { JournalReader, storageError } from './storage/journal-reader.js';
+import { decodeId, type OutcomeRow } from './storage/schema.js';
+import { decodeHistory, decodeResults, decodeValue } from './values/outcome-codec.js';
+
+/** Reading yields to the event loop after this many rows. */
+const ROWS_PER_TURN = 512;
 
 /** The outcome of one task, as a journal has it. */
 export interface JournalRecord {
@@ -60,11 +61,6 @@ export interface JournalSummary {
   readonly ranMs: Percentiles | undefined;
   /** Sum of all running times in milliseconds. */
   readonly busyMs: number;
-  /**
-   * Number of bytes that were no whole record and were cut off when a run went on, plus those at the end now. They are
-   * what is left of a write that a kill or a power loss has interrupted.
-   */
-  readonly tornBytes: number;
 }
 
 /** A journal that is read. Iterate over it for its records, in the order in which they were written. */
@@ -81,138 +77,97 @@ export interface JournalContent extends AsyncIterable<JournalRecord> {
  * @param options - `serializer`: that of the pool, if it had one. Without it, a record that needs it rejects with a
  * `RearguardError`. With another one, the records reject with a `JournalError`.
  * @returns the records, as an async iterable that can be read any number of times, and `summary()`. Both reject with
- * `JournalError` if the file cannot be read, is no journal, or is damaged. Damage in the part that the disk may not have had
- * yet is no error: that part is left out with a warning, as the next run does.
+ * `JournalError` if the file cannot be read, is not a journal, or is corrupt.
  * @example
  * {@includeCode ../../../docs/snippets/guides/read-journal.ts}
  */
 export function readJournal(path: string, options?: { readonly serializer?: Serializer | undefined }): JournalContent {
   const { serializer } = checkAll(options, { serializer: serializerRule });
   return {
-    async *[Symbol.asyncIterator]() {
-      for await (const { header, outcomes } of blocks(path)) {
-        if (serializer && !canReadJob(serializer, header?.job))
+    [Symbol.asyncIterator]: () =>
+      read(path, function* (journal) {
+        if (serializer && !canReadJob(serializer, journal.meta('job'))) {
           throw new JournalError(path, `${path}: ${OTHER_SERIALIZER}`);
-        for (const line of outcomes) yield toRecord(line, serializer);
-      }
-    },
-    summary: () => sumUp(path),
+        }
+        for (const row of journal.outcomes()) yield toRecord(row, serializer);
+      }),
+    summary: () => summarize(path),
   };
 }
 
-/** Reads the failed records of any journal. A text stands for each task that a serializer has encoded. */
+/** Reads the failed records of any journal. A placeholder stands for each task that a serializer has encoded. */
 export async function* readFailed(path: string): AsyncGenerator<JournalRecord> {
   const serializer = { encode: String, decode: () => 'a task that needs its serializer' };
-  for await (const { outcomes } of blocks(path))
-    for (const line of outcomes) if (line.failure !== undefined) yield toRecord(line, serializer);
+  for await (const row of read(path, (journal) => journal.outcomes())) {
+    if (row.status === 'failed') yield toRecord(row, serializer);
+  }
 }
 
-type Line = OutcomeRecord & {
-  readonly n?: number;
-  readonly id?: string;
-  readonly child?: number;
-  readonly error?: string;
-  readonly attempts?: number;
-  /** Without it, `worker`, `at` and `ms` are those of the record before. */
-  readonly worker?: number | undefined;
-  readonly at?: number | undefined;
-  readonly children?: readonly unknown[];
-};
-
-function toRecord(line: Line, serializer: Serializer | undefined): JournalRecord {
-  const { n, id, child, result, results, task, attempts = 1, worker = 0, at = 0, ms, failure } = line;
-  const isFailed = failure !== undefined;
+function toRecord(row: OutcomeRow, serializer: Serializer | undefined): JournalRecord {
+  const task = decodeValue(row.task, serializer);
   return {
-    number: n,
-    id,
-    child,
-    status: isFailed ? 'failed' : 'done',
-    task: fromText(task, serializer),
-    results: isFailed ? [] : (results ?? [result]).map((text) => fromText(text, serializer)),
-    attempts,
-    workerId: worker,
-    ranMs: ms,
-    at,
-    history: isFailed ? historyOf(line, serializer) : [],
+    number: row.number ?? undefined,
+    id: row.id === null ? undefined : decodeId(row.id),
+    child: row.child ?? undefined,
+    status: row.status,
+    task,
+    results: decodeResults(row, serializer),
+    attempts: row.attempts,
+    workerId: row.worker,
+    ranMs: row.run_ms ?? undefined,
+    at: row.finished_at,
+    history: decodeHistory(row, task),
   };
 }
 
-async function sumUp(path: string): Promise<JournalSummary> {
+async function summarize(path: string): Promise<JournalSummary> {
   const histogram = new DurationHistogram();
-  let [runs, done, failed, children, busyMs, tornBytes] = [1, 0, 0, 0, 0, 0];
+  const totals = { done: 0, failed: 0, childrenLeft: 0, busyMs: 0 };
+  let header!: Pick<JournalSummary, 'job' | 'tasks' | 'startedAt' | 'runs'>;
   let lastAt: number | undefined;
-  let header: Header | undefined;
-  let first: Line | undefined;
-  for await (const lines of blocks(path)) {
-    header = lines.header;
-    first ??= lines.outcomes[0];
-    runs += lines.cuts.length;
-    tornBytes += lines.torn;
-    for (const cut of lines.cuts) tornBytes += cut;
-    for (const { failure, child, children: added, ms, at } of lines.outcomes) {
-      if (failure === undefined) done++;
-      else failed++;
-      children += (added?.length ?? 0) - (child === undefined ? 0 : 1);
-      lastAt = at;
-      if (ms === undefined) continue;
-      busyMs += ms;
-      histogram.record(ms);
-    }
+  const rows = read(path, (journal) => {
+    const job = journal.meta('job');
+    header = { job: jobName(job), tasks: job.tasks, startedAt: job.startedAt, runs: journal.meta('runs') };
+    for (const _child of journal.unfinishedChildren()) totals.childrenLeft++;
+    return journal.outcomes();
+  });
+  for await (const row of rows) {
+    totals[row.status]++;
+    lastAt = row.finished_at;
+    if (row.run_ms === null) continue;
+    totals.busyMs += row.run_ms;
+    histogram.record(row.run_ms);
   }
-  // Somebody may have deleted a damaged first line.
-  const { job, tasks = first?.id === undefined ? 'number' : 'id', at: startedAt = first?.at ?? 0 } = header ?? {};
-  const counts = { runs, done, failed, childrenLeft: children, ranMs: histogram.read(), busyMs, tornBytes };
-  return { job: job ? jobName(job) : '', tasks, startedAt, lastAt, ...counts };
+  return { ...header, lastAt, ...totals, ranMs: histogram.read() };
 }
 
-interface Lines {
-  readonly header: Header | undefined;
-  readonly outcomes: Line[];
-  /** How many bytes each later run has cut off. */
-  readonly cuts: number[];
-  torn: number;
-}
-
-/** Reads a journal block by block, and lets others have a turn between them. @throws JournalError */
-async function* blocks(path: string): AsyncGenerator<Lines, void> {
-  let file: number;
+/** Keeps the journal open while the values of `query` are iterated. */
+async function* read<V>(path: string, query: (journal: JournalReader) => Iterable<V>): AsyncGenerator<V, void> {
+  let journal: JournalReader | undefined;
   try {
-    file = openSync(path, 'r');
+    journal = new JournalReader(path, locationOf(realpathSync(path)));
+    if (journal.isNew) throw new JournalError(path, `the journal ${path} is empty`);
+    journal.checkIntegrity();
+    let count = 0;
+    for (const value of query(journal)) {
+      yield value;
+      if (++count % ROWS_PER_TURN === 0) await nextTurn();
+    }
   } catch (error) {
-    throw new JournalError(path, `the journal ${path} cannot be read: ${(error as Error).message}`, { cause: error });
-  }
-  try {
-    const { size } = fstatSync(file);
-    const reader = new LineReader(DISK, file, 0, size);
-    const header = readHeader(path, reader);
-    const scan = new RecordScan();
-    let last: Line = { task: undefined };
-    let line = header ? 2 : 1;
-    for (let goesOn = true; goesOn; ) {
-      const lines: Lines = { header, outcomes: [], cuts: [], torn: 0 };
-      goesOn = reader.readBlock((bytes, start, end, offset) => {
-        if (!scan.read(bytes, start, end)) return reader.stopAt(offset);
-        line++;
-        if (scan.kind === 'started') {
-          const { cut, job } = parse<{ cut: number; job: Job }>(bytes, start, end);
-          lines.cuts.push(cut);
-          if (header) Object.assign(header, { job });
-        } else if (scan.kind !== 'taken' && scan.kind !== 'rearguard') {
-          const record = parse<Line>(bytes, start, end);
-          last = record.worker === undefined ? { ...record, worker: last.worker, at: last.at, ms: last.ms } : record;
-          lines.outcomes.push(last);
-        }
-        return true;
-      });
-      if (!goesOn) {
-        const rest = judgeRest(path, reader, line, 'give the file that a run has written as its journal');
-        lines.torn = await new Promise((resolve, reject) => inTurns(rest, resolve, reject));
-        if (lines.torn === size) throw new JournalError(path, `the journal ${path} is empty`);
-      }
-      yield lines;
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+    throw storageError(path, 'read', error);
   } finally {
-    closeSync(file);
+    journal?.close();
+  }
+  // A caller that polls in a loop must not starve a run on the same thread.
+  await nextTurn();
+}
+
+/** Even a reader creates the files of the write-ahead log, and it needs write access to remove them again. */
+function locationOf(file: string): string {
+  try {
+    for (const path of [file, dirname(file)]) accessSync(path, constants.W_OK);
+    return file;
+  } catch {
+    return `${pathToFileURL(file)}?${existsSync(`${file}-wal`) ? 'mode=ro' : 'immutable=1'}`;
   }
 }

@@ -1,4 +1,3 @@
-import { NameSet, SEEN } from '../../journal/known-tasks.js';
 import { jsonLine } from './json-line.js';
 import { fieldOf } from './task-reader.js';
 
@@ -8,17 +7,12 @@ import { fieldOf } from './task-reader.js';
  */
 export function taskIdentity(field: string | undefined): (task: unknown) => string {
   if (field !== undefined) return (task) => textOf(fieldOf(task, field));
-  const encoder = new TextEncoder();
-  const seen = new NameSet();
-  /** How often a task has come that is not the first of its kind. */
-  const repeated = new Map<string, number>();
+  const counts = new Map<string, number>();
   return (task) => {
     const text = textOf(task);
-    const bytes = encoder.encode(text);
-    if (seen.see(bytes, bytes.length) !== SEEN) return text;
-    const count = (repeated.get(text) ?? 1) + 1;
-    repeated.set(text, count);
-    return `${text}\0${count}`;
+    const count = (counts.get(text) ?? 0) + 1;
+    counts.set(text, count);
+    return count === 1 ? text : `${text}\0${count}`;
   };
 }
 

@@ -2,12 +2,24 @@ import { createHash } from 'node:crypto';
 import { readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Serializer } from '../../../base/serialization/serializer.js';
-import { canRead, sampleOf } from '../../../base/wire/serializer-sample.js';
-import type { Sample } from '../../../base/wire/worker-frames.js';
-import type { StreamDefinition } from '../../../pool/extension.js';
-import type { Job } from '../format/record-text.js';
-import { fromText, toText } from '../format/value-text.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
+import { canRead, sampleOf } from '../../base/wire/serializer-sample.js';
+import type { Sample } from '../../base/wire/worker-frames.js';
+import type { StreamDefinition } from '../../pool/extension.js';
+import { fromText, toText } from './values/value-text.js';
+
+/** What produced the outcomes of a journal. */
+export interface Job {
+  /** The name of the worker in messages. */
+  readonly worker: string;
+  /** Two workers are the same if they share an alias. */
+  readonly aliases: readonly string[];
+  readonly solver?: string | undefined;
+  /** The option `job`. */
+  readonly text: string;
+  /** A value that the serializer has encoded, to detect a different serializer. */
+  readonly sample?: string | undefined;
+}
 
 /** What a bundler puts before the extension: 8 letters and digits of Rollup, Vite or esbuild, or hexadecimal of webpack. */
 const HASH = /[.-]([\w-]{8}|[\da-f]{9,})(?=\.[cm]?js$)/;

@@ -1,0 +1,86 @@
+import { emitHeld } from '../../../base/interop/held.js';
+import { isThenable } from '../../../base/interop/is-thenable.js';
+import type { Consumer, ResultConsumer, StreamDefinition } from '../../../pool/extension.js';
+import { type DeliveryTracker, Receipt } from './delivery-tracker.js';
+
+type Loop = Extract<ResultConsumer, { wanted: 'pulled values' }>['consumer'];
+type Options = StreamDefinition['options'];
+
+/** Returns a consumer that accepts receipts, and passes their values to `target`. */
+export function unwrapForConsumer(target: ResultConsumer, tracker: DeliveryTracker): ResultConsumer {
+  if (target.wanted === 'pulled values') return { ...target, consumer: unwrapForLoop(target.consumer, tracker) };
+  const { consumer } = target;
+  const emit = (receipt: Receipt, value = receipt.value): void => {
+    if (receipt.isDuplicate) tracker.acknowledge(receipt);
+    else emitHeld(tracker.handOver(receipt, value), consumer.outlet, consumer);
+  };
+  if (target.wanted === 'values') {
+    return { ...target, consumer: withNext(target.consumer, (receipt) => emit(receipt as Receipt)) };
+  }
+  return {
+    ...target,
+    consumer: withNext(target.consumer, (outcome) => {
+      if (outcome.status === 'cancelled') return consumer.next(outcome);
+      const receipt = (outcome.status === 'done' ? outcome.value : outcome.error) as Receipt;
+      emit(receipt, { ...outcome, [outcome.status === 'done' ? 'value' : 'error']: receipt.value });
+    }),
+  };
+}
+
+/** Returns the options with callbacks that accept receipts. Only `onOutcome` is called for duplicates. */
+export function unwrapForCallbacks(options: Options, tracker: DeliveryTracker): Options {
+  const { processResult, deadLetters, onOutcome } = options;
+  return {
+    ...options,
+    processResult:
+      processResult &&
+      ((given, task) => {
+        const receipt = given as Receipt;
+        if (receipt.isDuplicate) return receipt;
+        const processed = processResult(receipt.value, task);
+        const withValue = (value: unknown): Receipt => Object.assign(receipt, { value });
+        return isThenable(processed) ? Promise.resolve(processed).then(withValue) : withValue(processed);
+      }),
+    deadLetters: deadLetters && {
+      next: (letter) => tracker.replayedFailures.get(letter.error)?.isDuplicate || deadLetters.next(letter),
+    },
+    onOutcome:
+      onOutcome &&
+      ((outcome) => {
+        const receipt = outcome.status === 'done' && outcome.value;
+        return onOutcome(receipt instanceof Receipt ? Object.assign(outcome, { value: receipt.original }) : outcome);
+      }),
+  };
+}
+
+const withNext = <V>(consumer: Consumer<V>, next: (value: V) => void): Consumer<V> => ({
+  get closed() {
+    return consumer.closed;
+  },
+  outlet: consumer.outlet,
+  keep: (value) => value,
+  next,
+});
+
+const unwrapForLoop = (loop: Loop, tracker: DeliveryTracker): Loop => ({
+  attach(buffer) {
+    tracker.buffer = buffer;
+    loop.attach({
+      holds: true,
+      get size() {
+        return buffer.size;
+      },
+      take: () => tracker.takeFrom(buffer),
+      clear() {
+        buffer.clear();
+        tracker.onChange();
+      },
+    });
+  },
+  arrived: () => loop.arrived(),
+  skips(given) {
+    const receipt = given as Receipt;
+    if (receipt.isDuplicate) tracker.acknowledge(receipt);
+    return receipt.isDuplicate;
+  },
+});

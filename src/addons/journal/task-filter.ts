@@ -1,0 +1,128 @@
+import type { Restored, SourceSink } from '../../base/contract/source.js';
+import type { Task } from '../../base/contract/task.js';
+import { describeThrown } from '../../base/errors/describe-thrown.js';
+import { describeValue } from '../../base/errors/describe-value.js';
+import { taskError } from '../../pool/extension.js';
+import type { Replay } from './delivery/replay.js';
+import type { JournalRun } from './journal-run.js';
+import type { TaskKey } from './storage/schema.js';
+
+/** Decides for each task of the scheduler whether it is executed, skipped, or answered with its stored outcome. */
+export class TaskFilter {
+  /** The number of the scheduler's next task, if tasks have no ids. */
+  number = 0;
+  /** Tasks to execute. They are passed to the pool together, by `flush`. */
+  readonly batch: unknown[] = [];
+  /** Redelivered messages whose first delivery is still in the pool. In an ordered stream, also all later messages. */
+  readonly waiting: unknown[] = [];
+  private readonly awaitedIds = new Set<TaskKey['value']>();
+  private readonly run: JournalRun;
+  private readonly replay: Replay;
+  private readonly pool: Pick<SourceSink<unknown>, 'next' | 'restored'>;
+  /** The index that the pool will give to the next task. */
+  private index = 0;
+  private hasSeenId = false;
+
+  constructor(run: JournalRun, replay: Replay, pool: Pick<SourceSink<unknown>, 'next' | 'restored'>) {
+    this.run = run;
+    this.replay = replay;
+    this.pool = pool;
+  }
+
+  /**
+   * Returns whether the task will be executed.
+   *
+   * @throws JournalError: its id is invalid or repeated.
+   */
+  add(task: unknown): boolean {
+    const { options, isFromBroker, storesFailures } = this.run;
+    if (options.ordered && this.waiting.length > 0) {
+      this.waiting.push(task);
+      return false;
+    }
+    const key = this.keyOf(task);
+    if (key instanceof Error) {
+      if (!storesFailures) throw key;
+      this.restore(this.replay.reject(task, taskError({ value: task, index: this.index, attempts: 0 } as Task, key)));
+      return false;
+    }
+    if (isFromBroker ? this.answer(task, key) : this.skip(key)) return false;
+    this.execute(task, key);
+    return true;
+  }
+
+  execute(task: unknown, key: TaskKey): void {
+    this.run.keys.addPulled(this.index++, key);
+    this.batch.push(task);
+  }
+
+  restore(outcome: Restored | undefined): void {
+    if (!outcome) return;
+    this.flush();
+    this.index++;
+    this.pool.restored?.(outcome);
+  }
+
+  flush(): void {
+    if (this.batch.length > 0) this.pool.next(this.batch.splice(0));
+  }
+
+  /** Removes and returns the waiting messages, if a task that they wait for has left the pool. */
+  takeUnblocked(): unknown[] {
+    if ([...this.awaitedIds].every((id) => this.run.keys.hasId(id))) return [];
+    this.awaitedIds.clear();
+    return this.waiting.splice(0);
+  }
+
+  /** Returns whether the task is done or repeated. In an ordered stream, its outcome is replayed in its position. */
+  private skip(key: TaskKey): boolean {
+    const { journal, keys, options, settings } = this.run;
+    const seq = journal.find(key);
+    const isRepeated = seq === undefined ? keys.hasId(key.value) : !this.replay.visit(seq);
+    if (isRepeated) {
+      if (settings.repeatedIds === 'skip') return true;
+      throw this.run.error(
+        `two tasks have the id ${JSON.stringify(key.value)}: give each task its own, or set repeatedIds (--repeated-ids) to "skip". Messages of a broker may come twice if you acknowledge them in onOutcome`,
+      );
+    }
+    if (seq === undefined) return false;
+    const row = options.ordered && this.replay.isDue(seq) && journal.outcome(seq);
+    if (row) this.restore(this.replay.restore(row));
+    return true;
+  }
+
+  /** Returns whether a broker's message gets the outcome of an earlier delivery, either now or once that is stored. */
+  private answer(message: unknown, key: TaskKey): boolean {
+    const { journal, keys, settings, storesFailures } = this.run;
+    if (keys.hasId(key.value)) {
+      this.awaitedIds.add(key.value);
+      this.waiting.push(message);
+      return true;
+    }
+    const seq = journal.find(key);
+    const row = seq !== undefined && journal.outcome(seq);
+    if (!row || (row.status === 'failed' && (settings.retryFailed || !storesFailures))) return false;
+    this.restore(this.replay.restore(row, message));
+    return true;
+  }
+
+  /** Returns an error if only this task has no id, and throws if the option `id` itself is wrong. */
+  private keyOf(task: unknown): TaskKey | Error {
+    const { id } = this.run.options;
+    if (!id) return { kind: 'number', value: this.number++ };
+    let value: unknown;
+    try {
+      value = id(task);
+    } catch (error) {
+      return this.run.error(`the option id threw: ${describeThrown(error)}`, error);
+    }
+    if (typeof value === 'string') {
+      this.hasSeenId = true;
+      return { kind: 'id', value };
+    }
+    const error = this.run.error(`the option id must return a string: it returned ${describeValue(value)}`);
+    // One task may lack its field. But after a number or a promise for the first task, all others would fail too.
+    if (!this.hasSeenId && value !== undefined && value !== null) throw error;
+    return error;
+  }
+}
