@@ -12,7 +12,7 @@ const CORE = {
   dispatch: { types: ['workers', 'results'] },
   pool: { code: ['scheduler', 'dispatch', 'workers', 'quorum', 'results', 'worker', 'pipeline'] },
 };
-const EXTENSION = '^src/pool/extension\\.ts$';
+const EXTENSION = '^src/pool/(extension|internals)\\.ts$';
 
 const folders = (...names) => `^src/(${names.join('|')})/`;
 const outside = (...paths) => ({ path: '^src/', pathNot: paths });
@@ -53,6 +53,9 @@ module.exports = {
       outside(folders('base', 'platform', 'addons'), EXTENSION),
     ),
     forbid('extension-only-for-addons', outside(folders('addons')), { path: EXTENSION }),
+    forbid('internals-are-private', outside(folders('addons/(command|testing|threads)')), {
+      path: '^src/pool/internals\\.ts$',
+    }),
     forbid(
       'independent-addons',
       { path: '^src/addons/([^/]+)/', pathNot: folders('addons/command') },

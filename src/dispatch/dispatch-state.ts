@@ -12,7 +12,7 @@ import type { WorkerLeases } from './worker-leases.js';
 
 const DEFAULT_QUEUE_CAPACITY = 1024;
 
-/** Restricts which tasks start. After a crash, the journal uses a gate to find the task that killed the process. */
+/** Restricts which tasks of a stream start. The journal uses a gate to find the task that killed the process. */
 export interface DispatchGate {
   /**
    * Called before tasks are assigned.
@@ -22,8 +22,8 @@ export interface DispatchGate {
   review(now: number, slots: number, fail: (task: Task, cause: unknown) => boolean): void;
   /** Returns the maximum size of a batch that starts with this task. */
   allowance(first: Task): number;
-  /** Called before a batch is sent. */
-  leased(worker: WorkerLeases, tasks: readonly Task[]): void;
+  /** Called before a batch is sent. `isHeld` tells whether the worker still has any of these attempts. */
+  leased(tasks: readonly Task[], isHeld: () => boolean): void;
   /** Called after tasks were assigned. Returns when the gate needs the next round at the latest. */
   finish(): number | undefined;
 }
@@ -45,7 +45,7 @@ export class DispatchState implements QueueContext {
   slots: number;
   isPaused = false;
   rateLimiter: RateLimiter | undefined;
-  gates: readonly DispatchGate[] = [];
+  readonly gates: Map<StreamId, DispatchGate> = new Map();
 
   readonly streams: Map<StreamId, TaskStream> = new Map();
   /** The streams that have changed in this round. No other stream is visited. */

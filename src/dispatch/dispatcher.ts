@@ -264,12 +264,9 @@ export class Dispatcher {
     this.state.serializer ??= serializer;
   }
 
-  addGate(gate: DispatchGate): void {
-    this.state.gates = [...this.state.gates, gate];
-  }
-
-  removeGate(gate: DispatchGate): void {
-    this.state.gates = this.state.gates.filter((each) => each !== gate);
+  setGate(id: StreamId, gate: DispatchGate | undefined): void {
+    if (gate) this.state.gates.set(id, gate);
+    else this.state.gates.delete(id);
   }
 
   addWorker(id: WorkerId, ignoresAbort: boolean): void {
@@ -388,7 +385,7 @@ export class Dispatcher {
     for (const input of inputs) input();
 
     if (state.retryLines.size > 0) releaseRetries(state);
-    for (const gate of state.gates)
+    for (const gate of state.gates.values())
       gate.review(state.now, state.workers.length * state.concurrency, (task, cause) => this.failQueued(task, cause));
     do {
       for (const stream of state.dirty) this.prepare(stream);
@@ -399,7 +396,7 @@ export class Dispatcher {
     if (state.retryLines.size > 0) scheduleRetryRelease(state);
     for (const stream of state.dirty) this.replenish(stream);
     state.dirty = [];
-    for (const gate of state.gates) state.wakeBy(gate.finish() ?? Infinity);
+    for (const gate of state.gates.values()) state.wakeBy(gate.finish() ?? Infinity);
 
     const { effects } = state;
     state.effects = [];

@@ -1,7 +1,7 @@
 import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
-import type { JournalSession, StreamDefinition, StreamJournal } from '../../pool/extension.js';
+import type { MiddlewareSession, StreamControl, StreamInfo, StreamMiddleware } from '../../pool/extension.js';
 import { JournalRun, type JournalSettings } from './journal-run.js';
 import { JournalSink } from './journal-sink.js';
 import { JournalSource } from './journal-source.js';
@@ -112,19 +112,19 @@ export function fileJournal(path: string, options?: FileJournalOptions): FileJou
     'path',
   );
   const settings: JournalSettings = { ...checkAll(options, RULES), path: checkedPath };
-  const journal: FileJournal & StreamJournal = {
+  const journal: FileJournal & StreamMiddleware = {
     path: checkedPath,
     job: settings.job,
-    follow(stream: StreamDefinition) {
+    wrapStream(stream: StreamInfo) {
       checkStream(stream);
-      return () => createSession(stream, settings);
+      return (control) => createSession(stream, control, settings);
     },
   };
   return journal;
 }
 
-function createSession(stream: StreamDefinition, settings: JournalSettings): JournalSession {
-  const run = new JournalRun(stream, settings);
+function createSession(stream: StreamInfo, control: StreamControl, settings: JournalSettings): MiddlewareSession {
+  const run = new JournalRun(stream, control, settings);
   const { deadLetters, onOutcome } = stream.options;
   return {
     sink(make, target, events) {
@@ -132,15 +132,12 @@ function createSession(stream: StreamDefinition, settings: JournalSettings): Jou
       run.onFatal = (error) => events.fatal(error);
       return new JournalSink(run, make, target, events);
     },
-    join(dispatcher, streamId) {
-      run.pool = { dispatcher, streamId };
-    },
     open: (sink, options) => new JournalSource(run, stream.open, sink, options),
   };
 }
 
 /** @throws OptionError: the tasks of the stream cannot be stored, or identified in a later run. */
-function checkStream({ scheduler, options }: StreamDefinition): void {
+function checkStream({ scheduler, options }: StreamInfo): void {
   const { id, transferTask, overflow, onOutcome, payload } = options;
   if (transferTask) {
     const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import { canRead, sampleOf } from '../../base/wire/serializer-sample.js';
 import type { Sample } from '../../base/wire/worker-frames.js';
-import type { StreamDefinition } from '../../pool/extension.js';
+import type { StreamInfo } from '../../pool/extension.js';
 import { fromText, toText } from './values/value-text.js';
 
 /** What produced the outcomes of a journal. */
@@ -32,7 +32,7 @@ const RANDOM = /[A-Z].*[A-Z\d]|\d.*[A-Z]|^(?=.*\d)(?=.*[a-f])[\da-f]+$/;
  * @param path - the journal as the user calls it
  * @param real - where it is
  */
-export function jobOf({ poolOptions, options }: StreamDefinition, text: string, path: string, real: string): Job {
+export function jobOf({ poolOptions, options }: StreamInfo, text: string, path: string, real: string): Job {
   const { worker } = poolOptions;
   const url = worker.kind === 'url' ? worker.url : undefined;
   const rest = {

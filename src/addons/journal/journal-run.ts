@@ -1,6 +1,6 @@
-import type { StreamId, Task } from '../../base/contract/task.js';
+import type { Task } from '../../base/contract/task.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
-import type { Dispatcher, StreamDefinition } from '../../pool/extension.js';
+import type { StreamControl, StreamInfo, StreamOptions } from '../../pool/extension.js';
 import { CrashFile } from './crashes/crash-file.js';
 import { CrashWatch } from './crashes/crash-watch.js';
 import { DeliveryTracker } from './delivery/delivery-tracker.js';
@@ -41,7 +41,7 @@ function closeAll(): void {
 /** One run of a job: it opens and closes the journal, and holds the state that the source and the sink share. */
 export class JournalRun {
   readonly settings: JournalSettings;
-  readonly options: StreamDefinition['options'];
+  readonly options: StreamOptions;
   readonly serializer: Serializer | undefined;
   /** The tasks are messages of a broker. Each must be acknowledged, so none is skipped. */
   readonly isFromBroker: boolean;
@@ -51,8 +51,8 @@ export class JournalRun {
   storesFailures = false;
   onFatal: ((error: unknown) => void) | undefined;
   listener: RunListener | undefined;
-  pool: { readonly dispatcher: Dispatcher; readonly streamId: StreamId } | undefined;
-  private readonly stream: StreamDefinition;
+  private readonly control: StreamControl;
+  private readonly stream: StreamInfo;
   /** After the stream has `ended`, the journal stays open until the consumer has finished with its last results. */
   private state: 'opening' | 'running' | 'ended' | 'closed' = 'opening';
   private realPath = '';
@@ -63,7 +63,8 @@ export class JournalRun {
   private lastChild = -1;
   private nextSave: { readonly timer: ReturnType<typeof setTimeout>; readonly at: number } | undefined;
 
-  constructor(stream: StreamDefinition, settings: JournalSettings) {
+  constructor(stream: StreamInfo, control: StreamControl, settings: JournalSettings) {
+    this.control = control;
     this.stream = stream;
     this.settings = settings;
     this.options = stream.options;
@@ -127,7 +128,7 @@ export class JournalRun {
   /** Called when the process exits. */
   exit(): void {
     // A running task may have called `process.exit()`, which counts as a crash.
-    if (!this.pool?.dispatcher.hasLeases) this.crashFile?.remove();
+    if (!this.control.isPoolBusy()) this.crashFile?.remove();
     this.close();
   }
 
@@ -169,14 +170,13 @@ export class JournalRun {
   }
 
   private watchCrashes(startedAt: number, retried: number): void {
-    const { pool, keys } = this;
-    if (!pool) return;
+    const { control, keys } = this;
     this.crashFile = new CrashFile(this.realPath, startedAt);
     const { found } = this.crashFile;
     if (!found || found.calm > 0) return;
-    const run = { ...pool, retried, nameOf: (task: Task) => keys.describe(task), problem: this.error.bind(this) };
+    const run = { control, retried, nameOf: (task: Task) => keys.describe(task), problem: this.error.bind(this) };
     this.crashWatch = new CrashWatch(run, this.crashFile, found);
-    pool.dispatcher.addGate(this.crashWatch);
+    control.setGate(this.crashWatch);
   }
 
   private deliveryChanged(): void {

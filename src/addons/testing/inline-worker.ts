@@ -2,7 +2,7 @@ import type { LinkFault } from '../../base/contract/link-fault.js';
 import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
 import { checkAll, or } from '../../platform/option-rules.js';
-import { checkHooks, inlineLinks, selectSolver } from '../../pool/extension.js';
+import { checkHooks, inlineLinks, selectSolver } from '../../pool/internals.js';
 import { linkFaults } from './check-link-faults.js';
 
 /** Options of `inlineWorker`. */

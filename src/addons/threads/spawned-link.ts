@@ -2,7 +2,8 @@ import { noticeWorkers } from '#platform';
 import { PoolClosedError, WorkerLostError } from '../../base/errors/error-classes.js';
 import type { DownFrame } from '../../base/wire/worker-frames.js';
 import { refusal } from '../../platform/option-rules.js';
-import { type Link, type LinkEvents, type Loss, lossOf, startFailure } from '../../pool/extension.js';
+import type { Link, LinkEvents, Loss } from '../../pool/extension.js';
+import { lossOf, startFailure } from '../../pool/internals.js';
 import { INIT, type RawWorker, TERMINATED, type WatchedWorker, watch } from './watched-worker.js';
 
 /** Returns a private property of a thread. The symbols of threads.js are not exported, and each copy of it has its own. */

@@ -6,7 +6,8 @@ import { PoolClosedError, QueueFullError, SpawnError } from '../../base/errors/e
 import { queueMicrotask } from '../../base/interop/real-timers.js';
 import { wallClock } from '../../platform/clocks.js';
 import { callable } from '../../platform/option-rules.js';
-import { type LinkEvents, type Loss, Supervisor } from '../../pool/extension.js';
+import type { LinkEvents, Loss } from '../../pool/extension.js';
+import { Supervisor } from '../../pool/internals.js';
 import type { PoolEvent, QueuedTask } from './pool-types.js';
 import { SpawnedLink } from './spawned-link.js';
 

@@ -1,6 +1,7 @@
 import { clearInterval, queueMicrotask, setInterval } from '../../base/interop/real-timers.js';
 import { LONGEST_MS } from '../../platform/option-rules.js';
-import { type Failure, failureOf, type Loss, lossOf } from '../../pool/extension.js';
+import type { Loss } from '../../pool/extension.js';
+import { type Failure, failureOf, lossOf } from '../../pool/internals.js';
 
 type Listener = (event: never) => void;
 

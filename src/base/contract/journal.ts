@@ -6,5 +6,5 @@ export interface Journal {
   /** The text that names its job. Empty if it was given none. */
   readonly job: string;
   /** @internal */
-  follow(stream: never): unknown;
+  wrapStream(stream: never): unknown;
 }

@@ -140,7 +140,9 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   priority: or(callable()),
   processConcurrency: or(whole(1), 1),
   rerun: or(oneOf<Rerun>('skip', 'repeat', 'fail'), 'skip'),
-  journal: or(need('a journal, such as fileJournal(path)', (given: { follow?: unknown } | null) => given?.follow)),
+  journal: or(
+    need('a journal, such as fileJournal(path)', (given: { wrapStream?: unknown } | null) => given?.wrapStream),
+  ),
   id: or(callable()),
   onProgress: or(callable()),
   onDropped: or(callable()),

@@ -3,51 +3,20 @@ import type { Scheduler } from '../../base/contract/scheduler.js';
 import type { OpenSource, Overflow, Source } from '../../base/contract/source.js';
 import type { StreamId } from '../../base/contract/task.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
-import type { Serializer } from '../../base/serialization/serializer.js';
 import { markTasks } from '../../base/task-marks.js';
-import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import type { StreamConfig, StreamHandlers } from '../../dispatch/types.js';
 import { refusal } from '../../platform/option-rules.js';
-import type { InContext, ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
+import type { InContext, ResultConsumer } from '../../results/result-sink.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
 import { isDropping } from '../../scheduler/overflow-buffer.js';
-import type { CheckedWorker } from '../../workers/check-worker.js';
-import type { CheckedSolveOptions } from '../options/check-options.js';
 import { keyRulesOf } from '../options/key-option-rules.js';
-
-export type StreamOptions = CheckedSolveOptions<unknown, unknown>;
+import type { CreateSession, StreamInfo, StreamMiddleware, StreamOptions } from './middleware.js';
 
 /** A scheduler with its options. Like a cold Observable, it can be run once for each subscription. */
-export interface StreamDefinition {
-  /** The scheduler as it was given. Undefined if the tasks are written to a `WritableStream`. */
-  readonly scheduler: unknown;
-  readonly open: OpenSource<unknown>;
-  readonly options: StreamOptions;
-  readonly poolOptions: { readonly worker: CheckedWorker; readonly serializer?: Serializer | undefined };
-  readonly journal: StreamJournal | undefined;
-  newSession: (() => JournalSession) | undefined;
+export interface StreamDefinition extends StreamInfo {
+  readonly createSession: CreateSession | undefined;
 }
-
-/** An add-on that tracks which outcomes the consumer has taken: a file journal, or a queue on a server. */
-export interface StreamJournal {
-  /**
-   * Returns a function that creates the session for each run of a stream.
-   *
-   * @throws OptionError: the journal does not support the stream.
-   */
-  follow(stream: StreamDefinition): () => JournalSession;
-}
-
-/** Wraps the source and the sink of one run of a stream. */
-export interface JournalSession {
-  /** Called before the source is opened. */
-  join?(dispatcher: Dispatcher, stream: StreamId): void;
-  readonly open: OpenSource<unknown>;
-  sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink;
-}
-
-export type MakeSink = (target: ResultConsumer, options: StreamOptions, events: SinkEvents) => ResultSink;
 
 /** @throws OptionError: `scheduler` is not a scheduler, or the journal does not support the stream. */
 export function defineStream(
@@ -56,11 +25,9 @@ export function defineStream(
   poolOptions: StreamDefinition['poolOptions'],
   open: OpenSource<unknown> = sourceFor(scheduler as Scheduler<unknown>, options.overflow),
 ): StreamDefinition {
-  // The source of a queue on a server is its own journal.
-  const journal = (options.journal ?? ('follow' in open ? open : undefined)) as StreamJournal | undefined;
-  const definition: StreamDefinition = { scheduler, open, options, poolOptions, journal, newSession: undefined };
-  definition.newSession = journal?.follow(definition);
-  return definition;
+  const middleware = (options.journal ?? ('wrapStream' in open ? open : undefined)) as StreamMiddleware | undefined;
+  const stream = { scheduler, open, options, poolOptions };
+  return { ...stream, createSession: middleware?.wrapStream(stream) };
 }
 
 /** Holds the source of a scheduler such as `pullFrom(…)`. The pool reads it directly, so that a drain loses nothing. */

@@ -29,13 +29,8 @@ import { createSink } from '../../results/create-sink.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
 import { EMPTY_SOURCE, sourceInContext } from '../../scheduler/source-lifecycle.js';
 import { ReuseWatch } from '../reused-task-warning.js';
-import {
-  dispatchConfig,
-  type JournalSession,
-  type MakeSink,
-  type StreamDefinition,
-  taskCallbacks,
-} from './definition.js';
+import { dispatchConfig, type StreamDefinition, taskCallbacks } from './definition.js';
+import { type MakeSink, type MiddlewareSession, streamControl } from './middleware.js';
 
 /** How something ended: undefined for completion. An error `isOrderly` if it only reports a graceful shutdown. */
 export type Ending = { readonly error: unknown; readonly isOrderly?: true } | undefined;
@@ -99,7 +94,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
   private readonly destination: Destination;
   private readonly pool: StreamPool;
   private readonly onEnded: (stream: Stream) => void;
-  private readonly journal: JournalSession | undefined;
+  private readonly session: MiddlewareSession | undefined;
   private readonly sink: ResultSink;
   private source: Source = EMPTY_SOURCE;
 
@@ -131,10 +126,10 @@ export class Stream implements SinkEvents, Stage, Supplier {
     this.onEnded = onEnded;
     this.outlet = destination.wanted === 'pulled values' ? undefined : destination.consumer.outlet;
     if (this.outlet) this.outlet.supplier = this;
-    this.journal = definition.newSession?.();
+    this.session = definition.createSession?.(streamControl(pool.dispatcher, id));
     const make: MakeSink = (target, options, events) =>
       createSink(target, options, destination.inContext, events, pool.slicer);
-    this.sink = this.journal?.sink(make, destination, this) ?? make(destination, definition.options, this);
+    this.sink = this.session?.sink(make, destination, this) ?? make(destination, definition.options, this);
   }
 
   /** Starts the scheduler and the dispatch. The stream may have ended by the time this returns. */
@@ -150,8 +145,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
         this.reaching('releasing')
           .subscribe()
           .add(onAbort(signal, (reason) => this.abort(reason)));
-      this.journal?.join?.(pool.dispatcher, id);
-      const open = sourceInContext((this.journal ?? definition).open, destination.inContext);
+      const open = sourceInContext((this.session ?? definition).open, destination.inContext);
       this.source = open(this.input(reuse), { stage: this, ...pool.sourceOptions });
       if (this.cancellation) this.source.close();
     }

@@ -114,7 +114,7 @@ test.each<[SolveOptions<string, string>, RegExp]>([
   [{ id: initial }, /^id must be left out without a journal .* distinct/],
   [{ ordered: false }, /^ordered must be left out of map/],
   [{ priority: () => 1 }, /^priority must be left out of map/],
-  [{ journal: { follow: true } as never }, /^journal must be left out of map/],
+  [{ journal: { wrapStream: true } as never }, /^journal must be left out of map/],
 ])('refuses %o', async (options, message) => {
   const { pool } = await open({ size: 1 });
   const [error] = await finish(pool.map(['a'], options));

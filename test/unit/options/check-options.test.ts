@@ -193,7 +193,7 @@ describe('good options', () => {
       priority: undefined,
       processConcurrency: 2,
       rerun: 'fail',
-      journal: { name: '', follow() {} },
+      journal: { name: '', wrapStream() {} },
       id: () => 'a',
       onProgress: () => undefined,
       onDropped: () => undefined,

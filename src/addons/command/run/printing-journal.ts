@@ -1,26 +1,20 @@
 import type { Journal } from '../../../base/contract/journal.js';
 import type { Task, WorkerId } from '../../../base/contract/task.js';
-import {
-  type MakeSink,
-  OrderedSink,
-  type ResultSink,
-  type SinkEvents,
-  type StreamJournal,
-} from '../../../pool/extension.js';
+import type { MakeSink, ResultSink, SinkEvents, StreamMiddleware } from '../../../pool/extension.js';
+import { OrderedSink } from '../../../pool/internals.js';
 import { checkLine, noJsonError } from './json-line.js';
 import type { RunArguments } from './run-arguments.js';
 
 /** Keeps a journal and the output consistent. A result that cannot be printed fails its task before it is stored. */
-export function printingJournal(journal: Journal, given: RunArguments): Journal & StreamJournal {
+export function printingJournal(journal: Journal, given: RunArguments): Journal & StreamMiddleware {
   return {
     ...journal,
-    follow(stream) {
-      const newSession = (journal as Journal & StreamJournal).follow(stream);
-      return () => {
-        const session = newSession();
+    wrapStream(stream) {
+      const createSession = (journal as Journal & StreamMiddleware).wrapStream(stream);
+      return (control) => {
+        const session = createSession(control);
         return {
           open: session.open,
-          join: (...args) => session.join?.(...args),
           sink: (make, target, events) => session.sink(printingSink(make, given), target, events),
         };
       };

@@ -1,7 +1,7 @@
 import { warn } from '#platform';
-import type { LeaseId, StreamId, Task } from '../../../base/contract/task.js';
+import type { Task } from '../../../base/contract/task.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
-import type { Dispatcher, DispatchGate, WorkerLeases } from '../../../pool/extension.js';
+import type { DispatchGate, StreamControl } from '../../../pool/extension.js';
 import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';
 import { beatTime, type CrashFile } from './crash-file.js';
 
@@ -12,8 +12,7 @@ const NARROWING = 16;
 
 /** What the watch needs of the run that it belongs to. */
 export interface WatchRun {
-  readonly dispatcher: Dispatcher;
-  readonly streamId: StreamId;
+  readonly control: StreamControl;
   /** Number of failed tasks that this run solves again. They may come before those that were under way. */
   readonly retried: number;
   /** Returns a name by which the next run knows the task. */
@@ -22,8 +21,7 @@ export interface WatchRun {
 }
 
 interface Batch {
-  readonly worker: WorkerLeases;
-  readonly first: LeaseId;
+  readonly isHeld: () => boolean;
   readonly tasks: readonly Task[];
   /** When it was handed out, in ms of the pool's clock. */
   readonly at: number;
@@ -80,7 +78,6 @@ export class CrashWatch implements DispatchGate {
   }
 
   allowance(head: Task): number {
-    if (head.streamId !== this.run.streamId) return Number.POSITIVE_INFINITY;
     const { suspect, guilty, careful, trialAt } = this.evidence;
     if (suspect && trialAt === undefined) this.beginTrial(suspect.name, waitOf(suspect));
     if (this.now < this.waitUntil) return 0;
@@ -91,32 +88,30 @@ export class CrashWatch implements DispatchGate {
     return 0;
   }
 
-  leased(worker: WorkerLeases, tasks: readonly Task[]): void {
-    const [task] = tasks;
-    if (task?.streamId !== this.run.streamId) return;
+  leased(tasks: readonly Task[], isHeld: () => boolean): void {
     const isCareful = this.evidence.careful > 0;
     if (!isCareful) this.watchUntil ??= this.now + WATCH_MS;
     if (this.isOver) return;
     if (!this.hasBegun) this.note({ beganAt: Date.now() });
     this.hasBegun = true;
-    this.batches.push({ worker, first: task.lease, tasks, at: this.now });
+    this.batches.push({ isHeld, tasks, at: this.now });
     const isAlone = isCareful && this.batches.length === 1;
-    this.note({ alone: isAlone ? this.run.nameOf(task) : undefined, leasedAt: beatTime() });
+    this.note({ alone: isAlone ? this.run.nameOf(tasks[0] as Task) : undefined, leasedAt: beatTime() });
     this.save();
   }
 
   finish(): number | undefined {
-    const { dispatcher } = this.run;
-    const stream = dispatcher.streams.get(this.run.streamId);
-    if (!stream) return undefined;
+    const { control } = this.run;
+    const queued = control.queued();
+    if (queued === undefined) return undefined;
     this.save();
     const { length } = this.batches;
-    this.batches = this.batches.filter((batch) => this.keeps(batch, stream.parked));
+    this.batches = this.batches.filter((batch) => this.keeps(batch));
     if (this.evidence.careful <= 0 && this.evidence.suspect) this.acquit();
     // A task counts as running until its outcome is stored, which comes after this round. A huge result can kill too.
-    if (this.batches.length < length) dispatcher.transaction();
+    if (this.batches.length < length) control.wake();
     if (this.isOver && length === 0) this.leave();
-    if (stream.queue.size === 0) return undefined;
+    if (queued === 0) return undefined;
     if (this.guilty) return this.now + BEAT_MS;
     if (this.now < this.waitUntil) return this.waitUntil;
     const [oldest] = this.batches;
@@ -124,7 +119,7 @@ export class CrashWatch implements DispatchGate {
   }
 
   leave(): void {
-    this.run.dispatcher.removeGate(this);
+    this.run.control.setGate(undefined);
   }
 
   private save(): void {
@@ -146,12 +141,11 @@ export class CrashWatch implements DispatchGate {
   }
 
   /** Returns whether a batch is still watched, and counts it if not. */
-  private keeps({ worker, first, tasks, at }: Batch, parked: ReadonlyMap<Task, unknown>): boolean {
+  private keeps({ isHeld, tasks, at }: Batch): boolean {
     const { careful, alone, suspect } = this.evidence;
-    const isOpen = tasks.some((_, i) => worker.find(first + i) ?? worker.abandoned.has(first + i));
-    if (isOpen && (careful <= 0 || this.now < at + this.maxWaitMs)) return true;
+    if (isHeld() && (careful <= 0 || this.now < at + this.maxWaitMs)) return true;
     this.note({ alone: undefined });
-    if (parked.has(tasks[0] as Task)) return false;
+    if (this.run.control.awaitsRetry(tasks[0] as Task)) return false;
     this.settled++;
     this.note({ careful: Math.max(0, careful - 1) });
     if (suspect && alone === suspect.name) this.acquit();

@@ -1,10 +1,9 @@
 import { emitHeld } from '../../../base/interop/held.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
-import type { Consumer, ResultConsumer, StreamDefinition } from '../../../pool/extension.js';
+import type { Consumer, ResultConsumer, StreamOptions } from '../../../pool/extension.js';
 import { type DeliveryTracker, Receipt } from './delivery-tracker.js';
 
 type Loop = Extract<ResultConsumer, { wanted: 'pulled values' }>['consumer'];
-type Options = StreamDefinition['options'];
 
 /** Returns a consumer that accepts receipts, and passes their values to `target`. */
 export function unwrapForConsumer(target: ResultConsumer, tracker: DeliveryTracker): ResultConsumer {
@@ -28,7 +27,7 @@ export function unwrapForConsumer(target: ResultConsumer, tracker: DeliveryTrack
 }
 
 /** Returns the options with callbacks that accept receipts. Only `onOutcome` is called for duplicates. */
-export function unwrapForCallbacks(options: Options, tracker: DeliveryTracker): Options {
+export function unwrapForCallbacks(options: StreamOptions, tracker: DeliveryTracker): StreamOptions {
   const { processResult, deadLetters, onOutcome } = options;
   return {
     ...options,

@@ -2,7 +2,7 @@ import type { OpenSource } from '../../../base/contract/source.js';
 import { describeValue } from '../../../base/errors/describe-value.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
 import { keptBytes } from '../../../base/serialization/serializer.js';
-import { SOURCE, type StreamDefinition } from '../../../pool/extension.js';
+import { SOURCE, type StreamInfo, type StreamOptions } from '../../../pool/extension.js';
 import { unlessAborted } from '../connection.js';
 import { ConnectionError } from '../errors.js';
 import { addAll } from './add-all.js';
@@ -70,15 +70,15 @@ export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQu
     consume(given = {}) {
       const checked = checkConsume(given);
       const opener =
-        (streamOptions?: StreamDefinition['options']): OpenSource<unknown> =>
+        (streamOptions?: StreamOptions): OpenSource<unknown> =>
         (sink, sourceOptions) =>
           new QueueSource({ store, sources, options: checked, streamOptions }, sink, sourceOptions);
-      const follow =
-        ({ options }: StreamDefinition) =>
+      const wrapStream =
+        ({ options }: StreamInfo) =>
         () =>
           trackResults(opener(options), options);
       return {
-        scheduler: Object.assign(() => rejectDirectUse(), { [SOURCE]: Object.assign(opener(), { follow }) }),
+        scheduler: Object.assign(() => rejectDirectUse(), { [SOURCE]: Object.assign(opener(), { wrapStream }) }),
         payload: (message: QueueMessage<T>) => message.data,
         onOutcome,
       };

@@ -1,11 +1,11 @@
 import type { OpenSource } from '../../../base/contract/source.js';
 import { dropHeld, emitHeld, Held } from '../../../base/interop/held.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
-import type { JournalSession, ResultConsumer, StreamDefinition } from '../../../pool/extension.js';
+import type { MiddlewareSession, ResultConsumer, StreamOptions } from '../../../pool/extension.js';
 import { Message } from './delivery.js';
 
 /** Attaches a ticket to each result, from which the queue learns that the consumer has processed or dropped it. */
-export function trackResults(open: OpenSource<unknown>, options: StreamDefinition['options']): JournalSession {
+export function trackResults(open: OpenSource<unknown>, options: StreamOptions): MiddlewareSession {
   /** Results that have not reached the consumer or its buffer. */
   const inTransit = new Set<unknown>();
   let isOver = false;

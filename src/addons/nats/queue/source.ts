@@ -5,7 +5,7 @@ import type { Broker, Source, SourceSink, SourceStartOptions, Stage } from '../.
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { originalError } from '../../../base/errors/original-error.js';
 import { isAbortError } from '../../../base/interop/abort-listeners.js';
-import type { StreamDefinition } from '../../../pool/extension.js';
+import type { StreamOptions } from '../../../pool/extension.js';
 import { FetchLoop, PACE_WINDOW_MS } from '../fetch-loop.js';
 import type { Lease } from '../lease.js';
 import { CONSUMER_LOST, deadLetterWarner, type LetterError, toLetterError } from './dead-letters.js';
@@ -27,7 +27,7 @@ export interface SourceContext {
   readonly sources: Set<QueueSource>;
   readonly options: ConsumeOptions;
   /** The options of the pool's stream. They are unknown if a journal is between the queue and the pool. */
-  readonly streamOptions: StreamDefinition['options'] | undefined;
+  readonly streamOptions: StreamOptions | undefined;
 }
 
 /**

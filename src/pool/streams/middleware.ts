@@ -1,0 +1,73 @@
+// The interface through which the journal and the NATS queue take part in a stream:
+//
+//   scheduler → session.open → dispatcher and workers → session.sink → ordering, processResult → consumer
+//
+// To learn when the consumer has finished with a result, a session attaches a `Ticket` to it.
+
+import type { OpenSource } from '../../base/contract/source.js';
+import type { StreamId, Task } from '../../base/contract/task.js';
+import type { Serializer } from '../../base/serialization/serializer.js';
+import type { DispatchGate } from '../../dispatch/dispatch-state.js';
+import type { Dispatcher } from '../../dispatch/dispatcher.js';
+import type { ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
+import type { CheckedWorker } from '../../workers/check-worker.js';
+import type { CheckedSolveOptions } from '../options/check-options.js';
+
+/** Wraps both ends of a stream. It is the `journal` option or, without one, the `SOURCE` of the scheduler. */
+export interface StreamMiddleware {
+  /**
+   * Called once, when the stream is defined. It must not acquire resources, because the stream may never run.
+   *
+   * @throws OptionError: the middleware does not support the stream.
+   */
+  wrapStream(stream: StreamInfo): CreateSession;
+}
+
+/** Called for each subscription to the stream. */
+export type CreateSession = (control: StreamControl) => MiddlewareSession;
+
+/** The part of a middleware that belongs to one subscription. */
+export interface MiddlewareSession {
+  /** Called first. Returns the sink that receives all outcomes, and passes them on to the one that `make` creates. */
+  sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink;
+  /** Called in place of `StreamInfo.open`, so that the session can skip tasks or add some. */
+  readonly open: OpenSource<unknown>;
+}
+
+/** Creates the pool's own sink, which orders, processes and buffers the results for `target`. */
+export type MakeSink = (target: ResultConsumer, options: StreamOptions, events: SinkEvents) => ResultSink;
+
+export type StreamOptions = CheckedSolveOptions<unknown, unknown>;
+
+/** A scheduler with its validated options. */
+export interface StreamInfo {
+  /** The scheduler as it was given. Undefined if the tasks are written to a `WritableStream`. */
+  readonly scheduler: unknown;
+  readonly open: OpenSource<unknown>;
+  readonly options: StreamOptions;
+  readonly poolOptions: { readonly worker: CheckedWorker; readonly serializer?: Serializer | undefined };
+}
+
+/** Lets a session decide when the tasks of its stream start. */
+export interface StreamControl {
+  /** The number of queued tasks, or undefined if the stream is not open. */
+  queued(): number | undefined;
+  /** Whether a task is waiting for its next attempt. */
+  awaitsRetry(task: Task): boolean;
+  /** Whether any worker of the pool holds a task, even one of another stream. */
+  isPoolBusy(): boolean;
+  /** Installs the gate for the tasks of this stream. The session must remove it, with `undefined`, before it ends. */
+  setGate(gate: DispatchGate | undefined): void;
+  /** Requests a dispatch round, in which the gate is consulted again. */
+  wake(): void;
+}
+
+export function streamControl(dispatcher: Dispatcher, id: StreamId): StreamControl {
+  return {
+    queued: () => dispatcher.streams.get(id)?.queue.size,
+    awaitsRetry: (task) => dispatcher.streams.get(id)?.parked.has(task) ?? false,
+    isPoolBusy: () => dispatcher.hasLeases,
+    setGate: (gate) => dispatcher.setGate(id, gate),
+    wake: () => dispatcher.transaction(),
+  };
+}
