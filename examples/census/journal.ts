@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FileJournal, fileJournal } from 'rearguard/journal';
@@ -13,20 +13,16 @@ export interface Journals {
 }
 
 /** @throws JournalError: another census of this folder is at work */
-export async function openJournals(root: string, resume: boolean): Promise<Journals> {
+export function openJournals(root: string, resume: boolean): Journals {
   const name = join(tmpdir(), `census-${createHash('sha256').update(root).digest('hex').slice(0, 16)}`);
   // A kill loses the tables, and the files that wait between the pools. So each pool emits its earlier results again.
   const open = (pool: string) => fileJournal(`${name}.${pool}.journal`, { replay: 'results', retryFailed: true });
   const [gzip, hash] = [open('gzip'), open('hash')];
   const remove = (): void => {
-    for (const { path } of [hash, gzip]) rmSync(path, { force: true });
+    for (const journal of [hash, gzip]) journal.remove();
   };
-  const kept = [gzip, hash].filter(({ path }) => existsSync(path));
-  if (!resume) {
-    // This is refused while another run uses the journal.
-    for (const journal of kept) await journal.compact();
-    remove();
-  } else if (kept.length === 0)
+  if (!resume) remove();
+  else if (!existsSync(gzip.path))
     console.error('census: there is nothing to resume for this folder, so it is read from the beginning');
   return { gzip, hash, remove };
 }

@@ -20,7 +20,7 @@ const hashWorker: WorkerOf<typeof import('./hash.worker.js')> = new URL('./hash.
 
 async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Census> {
   const beganAt = performance.now();
-  const journals = await openJournals(root, resume);
+  const journals = openJournals(root, resume);
   const notes = newNotes();
   const tally = new Tally();
   const unread = { gzip: new Unread(), hash: new Unread() };

@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { openPool, workerPool } from 'rearguard';
@@ -109,4 +109,14 @@ it('the command refuses another --id, goes on with --force, and tells the job', 
   expect(refused.stderr).toContain('of [w.mjs, --id a], not of [w.mjs, --id b]');
   expect(told.stdout).toContain('\njob: w.mjs, --id a\n');
   expect(await run('--id', 'b', '--force')).toMatchObject({ code: 0, stdout: '"done"\n' });
+});
+
+it('remove() deletes all files of a killed job, but not those of a running one', async () => {
+  const { path, run } = job({ scheduler: numbered(3) });
+  const remove = () => fileJournal(path).remove();
+  const first = await run({ killAfter: 2, processResult: () => expect(remove).toThrow('in use by another run') });
+  expect(first).toMatchObject({ error: undefined, letters: [] });
+  remove();
+  expect(readdirSync(dirname(path)).filter((name) => name.startsWith('job.journal'))).toEqual([]);
+  expect((await run()).ran).toEqual([0, 1, 2]);
 });

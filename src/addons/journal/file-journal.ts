@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
@@ -5,6 +6,9 @@ import type { MiddlewareSession, StreamControl, StreamInfo, StreamMiddleware } f
 import { JournalRun, type JournalSettings } from './journal-run.js';
 import { JournalSink } from './journal-sink.js';
 import { JournalSource } from './journal-source.js';
+import { realPath } from './real-path.js';
+import { storageError } from './storage/journal-reader.js';
+import { lockJournal } from './storage/writer-lock.js';
 
 /** Options of `fileJournal`. An option that is `undefined` has its default. */
 export interface FileJournalOptions {
@@ -53,6 +57,12 @@ export interface FileJournalOptions {
 export interface FileJournal extends Journal {
   /** The path of the database. */
   readonly path: string;
+  /**
+   * Deletes the database and its auxiliary files, if they exist, so that the next run starts from the beginning.
+   *
+   * @throws JournalError: a run is using the journal, or it cannot be deleted.
+   */
+  remove(): void;
 }
 
 const RULES: Rules<Omit<JournalSettings, 'path'>> = {
@@ -115,12 +125,26 @@ export function fileJournal(path: string, options?: FileJournalOptions): FileJou
   const journal: FileJournal & StreamMiddleware = {
     path: checkedPath,
     job: settings.job,
+    remove: () => removeJournal(checkedPath),
     wrapStream(stream: StreamInfo) {
       checkStream(stream);
       return (control) => createSession(stream, control, settings);
     },
   };
   return journal;
+}
+
+function removeJournal(path: string): void {
+  const file = realPath(path);
+  let unlock: (() => void) | undefined;
+  try {
+    unlock = lockJournal(path, file);
+    for (const suffix of ['', '-wal', '-shm', '.running']) rmSync(file + suffix, { force: true });
+  } catch (error) {
+    throw storageError(path, 'written', error);
+  } finally {
+    unlock?.();
+  }
 }
 
 function createSession(stream: StreamInfo, control: StreamControl, settings: JournalSettings): MiddlewareSession {

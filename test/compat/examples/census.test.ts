@@ -220,7 +220,7 @@ test('a killed census goes on where it was', async () => {
   await killed.until('stderr', /^\d+ of 31 files.*, ([2-9]|\d\d) compared/m);
   // A second one may not take its journal away.
   const second = await runExample(MAIN, root);
-  expect([second.code, second.stderr]).toEqual([1, expect.stringMatching(/^census: .* in use by process \d+/)]);
+  expect([second.code, second.stderr]).toEqual([1, expect.stringMatching(/^census: .* in use by another run/)]);
   killed.signal('SIGKILL');
   await killed.ended;
 
