@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { allNames, nameIn, tasksOf } from './job.mjs';
@@ -34,12 +34,11 @@ export async function crashJob(kind, random) {
     startMs = end.startMs ?? startMs;
     if (end.wasKilled) report.kills++;
     else if (end.code !== 0) violations.push(`the run ended with ${end.code}: ${end.stderr.slice(0, 2000)}`);
-    const hasJournal = existsSync(job.journal) && readFileSync(job.journal).includes('\n');
     const before = seen;
     seen = {
       begun: linesOf(job.begun),
       taken: linesOf(job.taken).map((line) => (isCommand(job) ? nameIn(line, job) : line)),
-      settled: hasJournal ? await namesIn(job.journal, job, violations) : new Set(),
+      settled: await namesIn(job, violations),
     };
     violations.push(...afterRun(job, names, before, seen));
     return !end.wasKilled;
