@@ -85,11 +85,13 @@ describe('one file with two uses', () => {
 
 describe('the results of a run with a journal', () => {
   it('have no torn line after a full disk', async () => {
-    const old = lines(['.'.repeat(20_300)]);
+    // The limit leaves room for the journal, but not for another result.
+    const old = lines(['.'.repeat(512 * 1024 - 180)]);
     const tasks = lines(['a', 'b', 'c'].map((letter) => letter.repeat(300)));
     const run = 'rearguard run "$ECHO" tasks --size 1 --journal j --resume >> results; echo $?';
-    const { stdout, read, names } = await shell(`(ulimit -f 20; ${run}); ${run}`, { tasks, results: old });
+    const { stdout, stderr, read, names } = await shell(`(ulimit -f 512; ${run}); ${run}`, { tasks, results: old });
     expect({ stdout, results: read('results') }).toEqual({ stdout: '1\n0\n', results: old + tasks });
+    expect(stderr).toContain('EFBIG');
     expect(names).toEqual(['j', 'results', 'tasks']);
   });
 

@@ -395,7 +395,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect(stdout).toContain('failed:\n  {"do":"throw","message":"no"}: TypeError: no (1 attempt) (test/fixtures/');
     expect(stdout).toMatch(/\n {2}and 2 more: see --failed\n$/);
     const other = await runCommand(['journal', worker]);
-    const message = `${worker} is no journal of rearguard: give the file that a run has written as its journal`;
+    const message = `${worker} is not a rearguard journal, or its header is corrupt: check the path`;
     expect(other).toEqual({ code: 1, stdout: '', stderr: `rearguard journal: ${message}\n` });
     expect((await runCommand(['journal', 'nowhere'])).stderr).toContain('the journal nowhere cannot be read: ENOENT');
     expect((await runCommand(['journal'])).code).toBe(2);

@@ -78,3 +78,10 @@ describe('a result', () => {
     expect(() => jsonLine(JSON.parse(nested(2_001)))).toThrow('nested more than 2000 levels deep');
   });
 });
+
+it('gives equal tasks distinct ids, which do not depend on the order of the input', () => {
+  const tasks = ['a', 'a\0b', 'a\0c', 'a', '\ud800', '\ud801', '', 'a'];
+  const idsOf = (input: string[]) => new Set(input.map(taskIdentity(undefined)));
+  expect(idsOf(tasks).size).toBe(tasks.length);
+  expect(idsOf(tasks.toReversed())).toEqual(idsOf(tasks));
+});

@@ -6,8 +6,7 @@ import { Pool, spawn, type Worker } from 'rearguard/threads';
 import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
 import { concat, delay, type Observable, throwError } from 'rxjs';
 import { onTestFinished } from 'vitest';
-import { journalOn } from '../../../../src/addons/journal/file-journal.js';
-import { DISK } from '../../../../src/addons/journal/journal-file.js';
+import { fileJournal } from '../../../../src/addons/journal/file-journal.js';
 import { folder } from '../../../support/journaled.js';
 import { type Film, FRAME_MS, letters, pulled } from './film.js';
 
@@ -181,8 +180,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
 
   journal: (film) => {
     const path = join(folder(), 'job.journal');
-    // A real disk does not answer in virtual time.
-    const journal = journalOn({ ...DISK, fdatasync: (_, done) => done(null) }, path);
+    const journal = fileJournal(path);
     const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3 });
     const job$ = () => workerPool({ scheduler: [...'abcd'], id: (task) => task, worker, ...ONE, journal });
     const first = watch(film.show('first run', job$()));
