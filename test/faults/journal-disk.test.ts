@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
+import fs, {
   existsSync,
   lstatSync,
   mkdirSync,
@@ -10,7 +10,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import { openPool, workerPool } from 'rearguard';
 import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
@@ -40,13 +40,13 @@ it('a failed write ends the run, delivers nothing that is not stored, and leaves
 });
 
 it('flushes each write after syncMs, even during a slow flush, and ends the run if a flush fails', async () => {
-  const file = await open(import.meta.filename);
-  await file.close();
   const pending: ((error: Error) => void)[] = [];
-  const flush = vi
-    .spyOn(Object.getPrototypeOf(file), 'datasync')
-    .mockImplementation(() => new Promise((_, reject) => pending.push(reject)));
-  onTestFinished(() => flush.mockRestore());
+  const flush = vi.spyOn(fs, 'fdatasync').mockImplementation((_, done) => void pending.push(done));
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    flush.mockRestore();
+    syncBuiltinESMExports();
+  });
   const { error } = await job({ scheduler, journal: { syncMs: 1 } }).run({
     async solve(task, { signal }) {
       await waitUntil(() => signal.aborted || pending.length >= Number(task));

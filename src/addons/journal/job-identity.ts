@@ -43,7 +43,7 @@ export function jobOf({ poolOptions, options }: StreamInfo, text: string, path: 
   if (url?.protocol === 'file:')
     return { ...fileOf(fileURLToPath(url), dirname(resolve(path)), dirname(real)), ...rest };
   // Nothing tells a function that was mended from another one.
-  let name = 'a function';
+  let name = worker.kind === 'external' ? worker.name : 'a function';
   if (url) name = `the code ${createHash('sha256').update(url.href).digest('hex').slice(0, 8)}`;
   return { worker: name, aliases: [name], ...rest };
 }

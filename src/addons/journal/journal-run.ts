@@ -171,6 +171,8 @@ export class JournalRun {
 
   private watchCrashes(startedAt: number, retried: number): void {
     const { control, keys } = this;
+    // A task that runs on another machine cannot kill this process.
+    if (this.stream.poolOptions.worker.kind === 'external') return;
     this.crashFile = new CrashFile(this.realPath, startedAt);
     const { found } = this.crashFile;
     if (!found || found.calm > 0) return;

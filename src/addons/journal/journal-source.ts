@@ -205,7 +205,8 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
   private *feedScheduled(filter: TaskFilter, replay: Replay): Steps {
     while (!this.ending || this.buffered > 0) {
       if (this.inbox.length > 0) {
-        this.filterInbox(filter, replay);
+        this.run.journal.withReadLock(() => this.filterInbox(filter, replay));
+        filter.flush();
         yield* this.waitForConsumer(replay);
       } else if (this.ending || this.credits <= this.requested + this.buffered) yield 'wait';
       else {
@@ -239,7 +240,6 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
       this.handovers?.forget();
     }
     if (this.scheduler?.isPushed && !this.run.isFromBroker) this.watchSilence(hasSkipped);
-    filter.flush();
   }
 
   /** Runs `feed` until it has to wait. A call from inside a step does nothing, because the next step sees the change. */

@@ -101,7 +101,11 @@ export class TaskFilter {
     }
     const seq = journal.find(key);
     const row = seq !== undefined && journal.outcome(seq);
-    if (!row || (row.status === 'failed' && (settings.retryFailed || !storesFailures))) return false;
+    if (!row) return false;
+    if (row.status === 'failed' && (settings.retryFailed || !storesFailures)) {
+      journal.deleteOutcome(row.seq);
+      return false;
+    }
     this.restore(this.replay.restore(row, message));
     return true;
   }

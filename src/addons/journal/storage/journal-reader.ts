@@ -78,6 +78,10 @@ export class JournalReader {
     return this.database.value(`SELECT ifnull(max(rowid), -1) FROM ${table}`);
   }
 
+  withReadLock(work: () => void): void {
+    this.database.withReadLock(work);
+  }
+
   /** Returns the `seq` of a task's outcome, if it has one. */
   find(key: TaskKey): number | undefined {
     return this.database.value(FIND[key.kind], encodeKey(key));

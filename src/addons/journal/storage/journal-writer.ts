@@ -1,4 +1,5 @@
-import { open } from 'node:fs/promises';
+import { closeSync, fdatasync, openSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { JournalError } from '../journal-error.js';
 import type { SqlValue } from './database.js';
 import { JournalReader, storageError } from './journal-reader.js';
@@ -22,8 +23,7 @@ export interface NewOutcome {
   readonly children?: readonly ChildRow[] | undefined;
 }
 
-/** A failed message of a broker can be solved again in the same run, which replaces its row. */
-const INSERT_OUTCOME = 'REPLACE INTO outcomes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)';
+const INSERT_OUTCOME = 'INSERT INTO outcomes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)';
 
 /** The connection of the run that holds the lock. Each write is one transaction, which survives a kill once it returns. */
 export class JournalWriter extends JournalReader {
@@ -46,6 +46,8 @@ export class JournalWriter extends JournalReader {
     const { database } = this;
     database.exec('PRAGMA db.journal_mode = WAL');
     database.exec(`PRAGMA db.synchronous = ${this.syncMs === 'always' ? 'FULL' : 'NORMAL'}`);
+    // Each checkpoint blocks the thread until the disk has it, so the log may grow to 16 MB instead of 4 MB.
+    database.exec('PRAGMA wal_autocheckpoint = 4000');
     database.transaction(() => {
       if (this.isNew) {
         database.exec(SCHEMA);
@@ -89,6 +91,10 @@ export class JournalWriter extends JournalReader {
     return this.write(() => this.database.run("DELETE FROM outcomes WHERE status = 'failed'"));
   }
 
+  deleteOutcome(seq: number): void {
+    this.write(() => this.database.run('DELETE FROM outcomes WHERE seq = ?', seq));
+  }
+
   saveDelivery(delivery: Meta['delivery']): void {
     this.write(() => this.setMeta('delivery', delivery));
   }
@@ -110,9 +116,8 @@ export class JournalWriter extends JournalReader {
     if (syncMs !== 'always') this.syncTimer ??= setTimeout(() => this.sync(), syncMs).unref();
     try {
       return database.transaction(() => {
-        const result = work();
         // If the lock file was deleted, a second run may have started. Only the later one may commit.
-        if (database.value("SELECT value FROM meta WHERE key = 'runs'") === String(this.run)) return result;
+        if (database.value("SELECT value FROM meta WHERE key = 'runs'") === String(this.run)) return work();
         throw new JournalError(path, `this run has lost the lock of the journal ${path} to another run`);
       });
     } catch (error) {
@@ -124,8 +129,8 @@ export class JournalWriter extends JournalReader {
   private async sync(): Promise<void> {
     this.syncTimer = undefined;
     try {
-      const log = await open(`${this.realPath}-wal`, 'r+');
-      await log.datasync().finally(() => log.close());
+      const log = openSync(`${this.realPath}-wal`, 'r+');
+      await promisify(fdatasync)(log).finally(() => closeSync(log));
     } catch (error) {
       if (!this.isClosed) this.onSyncError(storageError(this.path, 'written', error));
     }
