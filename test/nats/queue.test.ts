@@ -88,25 +88,55 @@ describe('a queue', () => {
     expect(await queue.counts()).toEqual(EMPTY);
   });
 
-  it('ends a task that kills each consumer as a dead letter, and none of its neighbours', async () => {
+  it.for(['kill', 'unsavable'])('makes a dead letter of only the task that kills each consumer: %s', async (poison) => {
     const connection = { servers: server().url, user: 'all', pass: 'p' };
     const options = { connection, name: 'texts', ackWait: 500, maxDeliveries: 2 };
     const queue = open<string>('texts', options);
-    await queue.addAll(['a', 'kill', 'b', 'c']);
+    await queue.addAll(['a', poison, 'b', 'c']);
     const results = new Set();
     const ends = [];
     while (ends.at(-1) !== 0 && ends.length < 6) {
       const child = natsChild(CONSUMER, { args: [JSON.stringify(options)] });
       const { code, signal } = await child.exited;
       ends.push(signal ?? code);
-      for (const result of child.messages) results.add(result);
+      for (const result of child.messages) if (result !== 'unsavable') results.add(result);
     }
     expect(ends).toEqual(['SIGKILL', 'SIGKILL', 0]);
     expect(results).toEqual(new Set(['a', 'b', 'c']));
     const letters = await lettersOf(queue);
-    expect(letters).toMatchObject([{ data: 'kill', error: { name: 'ConsumerLostError' } }]);
+    expect(letters).toMatchObject([{ data: poison, error: { name: 'ConsumerLostError' } }]);
     await letters[0]?.remove();
     expect(await queue.counts()).toEqual(EMPTY);
+  });
+
+  it('retries through the server, after the delay', async () => {
+    const queue = open<number>('retried', { ackWait: 3_600_000 });
+    await queue.addAll([0, 1]);
+    const worker = inlineWorker((n: number, { attempt }) => (n === 0 && attempt < 3 ? Promise.reject('later') : n));
+    const deliveries$ = workerPool({
+      ...queue.consume({ untilEmpty: true }),
+      worker,
+      size: 1,
+      retry: { attempts: 3, delay: 20 },
+      processResult: (_, { deliveries }) => deliveries,
+    });
+    expect(sorted(await lastValueFrom(deliveries$.pipe(toArray())))).toEqual([1, 3]);
+    expect((await (await client()).jsm.streams.info('RG_retried_DEAD')).state.messages).toBe(0);
+  });
+
+  it('limits a fetch by bytes when large tasks follow small ones', async () => {
+    const queue = open<string>('large');
+    await queue.addAll([...Array(600).fill(''), ...Array(30).fill('x'.repeat(1e6))]);
+    let hasStarted = false;
+    const worker = inlineWorker(async (text: string, { signal }) => {
+      hasStarted ||= text !== '';
+      if (text) await once(signal, 'abort');
+    });
+    const pool$ = workerPool({ ...queue.consume(), worker, size: 1 });
+    pool$.subscribe({ error: () => undefined });
+    await waitFor(() => expect(hasStarted).toBe(true));
+    expect((await queue.counts()).waiting).toBeGreaterThanOrEqual(14);
+    await pool$.terminate();
   });
 
   it('ends a consumer that may not acknowledge', async () => {

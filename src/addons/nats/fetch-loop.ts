@@ -213,8 +213,8 @@ export class FetchLoop {
   }
 
   private forgetOldAcks(): void {
-    const cutoff = performance.now() - PACE_WINDOW_MS;
-    const firstRecent = this.ackTimes.findIndex((time) => time > cutoff);
+    const windowStart = performance.now() - PACE_WINDOW_MS;
+    const firstRecent = this.ackTimes.findIndex((time) => time > windowStart);
     this.ackTimes.splice(0, firstRecent < 0 ? Infinity : firstRecent);
   }
 }

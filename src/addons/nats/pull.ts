@@ -53,7 +53,7 @@ export class PullSubscription {
       },
     });
     this.events = nc.status() as typeof this.events;
-    void this.watchPermissions(consumer, fail);
+    void this.watchConnection(consumer, fail);
   }
 
   /** Requests up to `count` messages. Resolves with false when a limit is reached, or with true after `expires` ms. */
@@ -89,15 +89,16 @@ export class PullSubscription {
   private onStatus({ subject, headers }: Msg): void {
     const { request } = this;
     if (subject !== request?.inbox || !headers) return;
-    const isFull = request.received > 0 && /exceeds maxbytes|batch completed/i.test(headers.description);
+    const isFull = request.received > 0 && /Exceeds MaxBytes|Batch Completed/i.test(headers.description);
     if (isFull) request.end('full');
     else request.end(headers.code === EXPIRED ? 'expired' : new Error(`the server answered ${headers.status}`));
   }
 
-  /** A forbidden pull request or acknowledgement is reported only as an event of the connection. */
-  private async watchPermissions({ stream_name, name }: ConsumerInfo, fail: (error: Error) => void): Promise<void> {
+  private async watchConnection({ stream_name, name }: ConsumerInfo, fail: (error: Error) => void): Promise<void> {
     for await (const event of this.events) {
+      if (event.type === 'reconnect') this.request?.end(new Error('the connection was interrupted'));
       if (event.type !== 'error') continue;
+      // A forbidden pull request or acknowledgement is reported only here.
       const { subject = '' } = event.error as { subject?: string };
       if (subject.startsWith('$JS.') && `${subject}.`.includes(`.${stream_name}.${name}.`)) fail(event.error);
     }

@@ -1,8 +1,8 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { mapAsync, OptionError, openPool, workerPool } from 'rearguard';
+import { mapAsync, OptionError, openPool, pullFrom, workerPool } from 'rearguard';
 import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
-import { bufferCount, filter, type Observable, take } from 'rxjs';
+import { bufferCount, concat, filter, lastValueFrom, type Observable, range, Subject, take, throwError } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { queueCommand } from '../../../src/addons/command/queue/queue-command.js';
 import { readRunArguments } from '../../../src/addons/command/run/run-arguments.js';
@@ -454,4 +454,145 @@ it('goes on after an outage with a consumer that allows only short fetches', asy
   }
   await after(5_000, queue.add(1));
   expect(run.values).toEqual([0, 1]);
+});
+
+const failing = () => inlineWorker((_: number) => Promise.reject(new Error('not mounted')));
+
+it.for(['mapAsync', 'for await', 'batches'])(
+  'makes a dead letter of a result that cannot be saved: %s',
+  async (how) => {
+    const { queue, counts, letters } = await queueOf(numbers(20), { maxDeliveries: 3 });
+    const saved = new Set<number>();
+    const save = async (...batch: number[]) => {
+      await wait(20);
+      if (batch.includes(3)) throw new Error('violates a constraint');
+      for (const n of batch) saved.add(n);
+    };
+    const consume = async () => {
+      const pool$ = workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 1 });
+      if (how === 'for await') for await (const n of pool$) await save(n);
+      else
+        await lastValueFrom(
+          pool$.pipe(
+            bufferCount(how === 'batches' ? 2 : 1),
+            mapAsync((batch) => save(...batch)),
+          ),
+        );
+    };
+    for (const _ of numbers(3)) await expect(after(1_000, consume())).rejects.toThrow('violates a constraint');
+    await after(2_000, consume());
+    const dead = how === 'batches' ? [2, 3] : [3];
+    expect((await letters()).map(({ data }) => data).sort()).toEqual(dead);
+    expect([saved.size, await counts()]).toEqual([20 - dead.length, { ...EMPTY, dead: dead.length }]);
+    expect(server.streams.get('RG_q_DEAD')?.messages).toHaveLength(dead.length);
+  },
+);
+
+it('makes no dead letter when a loop breaks at a different task each time', async () => {
+  const { queue, counts } = await queueOf(numbers(8), { maxDeliveries: 2 });
+  const saveOne = async () => {
+    let count = 0;
+    for await (const _ of workerPool({ ...queue.consume(), worker: sleeper(1), size: 8 })) if (++count === 2) break;
+  };
+  for (const _ of numbers(5)) await after(500, saveOne());
+  expect(await counts()).toEqual({ ...EMPTY, held: 3 });
+});
+
+it.for([
+  { options: { retry: { attempts: 3 } }, maxDead: 1 },
+  { options: { retry: { attempts: 3 }, concurrency: 16 }, maxDead: 1 },
+  { options: { retry: { attempts: 3 }, key: ({ data }: { data: number }) => data }, maxDead: 3 },
+  { options: { retry: { attempts: 3 }, ordered: true }, maxDead: 10 },
+  { options: { concurrency: 16 }, maxDead: 5 },
+])('leaves the tasks to others while everything fails in one consumer: $options', async ({ options, maxDead }) => {
+  const { queue, counts } = await queueOf(numbers(100));
+  const healthy = watch(workerPool({ ...queue.consume(), worker: sleeper(100), size: 3 }));
+  watch(workerPool({ ...queue.consume(), ...options, worker: failing(), size: 1, deadLetters: () => undefined }));
+  await pass(5_000);
+  const { dead } = await counts();
+  expect(dead).toBeLessThanOrEqual(maxDead);
+  expect(healthy.values).toHaveLength(100 - dead);
+  expect(warnings).toEqual([expect.stringMatching(/failed in a row.*not mounted/)]);
+});
+
+it('works through a run of bad tasks if it is the only consumer, with a few warnings', async () => {
+  const { queue, counts } = await queueOf(numbers(40));
+  const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: failing(), size: 1 }));
+  await pass(5_000);
+  expect([run.end, await counts()]).toEqual(['complete', { ...EMPTY, dead: 40 }]);
+  expect(warnings).toEqual(numbers(3).map(() => expect.stringContaining('is a dead letter: Error: not mounted')));
+});
+
+it('counts attempts across consumers, and does not count a task that was only returned', async () => {
+  const { queue, letters } = await queueOf([0], { maxDeliveries: 2 });
+  const cancelled$ = workerPool({ ...queue.consume(), worker: sleeper(500), size: 1 });
+  watch(cancelled$);
+  await pass(100);
+  await after(1_000, cancelled$.terminate());
+  const attempts: number[] = [];
+  const worker = inlineWorker((_: number, { attempt }) => Promise.reject(attempts.push(attempt)));
+  const deadLetters = vi.fn();
+  for (const n of numbers(3)) {
+    const pool$ = workerPool({
+      ...queue.consume(),
+      worker,
+      size: 1,
+      deadLetters,
+      retry: { attempts: 3, delay: 1_000 },
+    });
+    const run = watch(pool$);
+    await pass(200);
+    pool$.drain();
+    await pass(1_000);
+    expect([attempts.length, run.end]).toEqual([n + 1, 'complete']);
+  }
+  expect([attempts, warnings]).toEqual([[1, 2, 3], []]);
+  expect(deadLetters.mock.calls).toMatchObject([[{ attempts: 3 }]]);
+  expect(await letters()).toMatchObject([{ deliveries: 4 }]);
+});
+
+it.for([undefined, 1_000])('fetches at the pace of a slow consumer, with queueCapacity %s', async (queueCapacity) => {
+  const { queue, counts } = await queueOf(numbers(100));
+  const pool$ = workerPool({ ...queue.consume(), worker: sleeper(1), size: 1, queueCapacity });
+  watch(pool$.pipe(mapAsync(() => wait(250), { concurrency: 1 })));
+  await pass(3_000);
+  expect((await counts()).held).toBeLessThanOrEqual(5);
+});
+
+it('returns unstarted tasks to an idle consumer when long tasks follow short ones', async () => {
+  const { queue, counts } = await queueOf([...Array(200).fill(0), ...Array(8).fill(1_000)]);
+  const worker = inlineWorker(async (ms: number) => ms && wait(ms));
+  const first = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  await pass(600);
+  expect(await counts()).toEqual({ ...EMPTY, held: 8 });
+  const second = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  await pass(6_000);
+  expect([first.values.length, second.values.length, first.end, warnings]).toEqual([204, 4, 'complete', []]);
+});
+
+it('adds the values of an Observable in order, also those before its error', async () => {
+  const { queue } = await queueOf([]);
+  expect(await after(100, queue.addAll(range(300)))).toBe(300);
+  const failing$ = concat(
+    range(300, 2),
+    throwError(() => new Error('broken')),
+  );
+  await expect(after(100, queue.addAll(failing$))).rejects.toThrow('broken');
+  expect(inQueue()).toEqual(numbers(302));
+});
+
+it('pauses an Observable while the server is away, and unsubscribes when the queue is closed', async () => {
+  const { queue } = await queueOf([0]);
+  server.isDown = true;
+  let pulled = 0;
+  const endless$ = pullFrom(function* () {
+    for (;;) yield pulled++;
+  });
+  const silent$ = new Subject<number>();
+  const added = Promise.allSettled([queue.addAll(endless$), queue.addAll(silent$)]);
+  await pass(1_000);
+  expect(pulled).toBeLessThan(1_000);
+  await after(4_000, queue.close());
+  expect(await added).toMatchObject(Array(2).fill({ reason: { message: 'the queue q is closed' } }));
+  expect(silent$.observed).toBe(false);
 });

@@ -14,7 +14,7 @@ import { QueueStore } from './store.js';
 import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './types.js';
 
 /**
- * Opens a durable queue on a NATS server. Any process may add tasks, and any number of pools consume them. The server holds the tasks and delivers them again.
+ * Opens a durable queue on a NATS server. Any process may add tasks, and any number of pools consume them. The server stores and redelivers them.
  *
  * ```marbles
  * deadLetters: the run goes on
@@ -25,20 +25,20 @@ import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './ty
  * pool$        --A-----------(C|)
  * ```
  *
- * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged when you are done with its result: when `processResult` and each `mapAsync` are through, or a `for await` asks for the next. A plain subscriber takes it at once, and so does a `journal`. A task that fails for good, cannot be decoded or kills each consumer becomes a dead letter.
- * The queue is a JetStream work queue with a pull consumer. Both are created if they are missing.
+ * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged once its result is processed: `processResult` and each `mapAsync` have finished, or a `for await` loop asks for the next. With any other consumer, or with a `journal`, it is acknowledged when the result is handed over.
+ * The pool's `retry` goes through the server, so another machine can make the next attempt. With `ordered`, `key` or a `journal`, retries are local. A task becomes a dead letter if it has no attempts left, cannot be decoded, or repeatedly crashes or fails its consumer. If no handler sees that, there is a process warning.
  *
- * **Backpressure** A consumer fetches a task for each free slot. Of short tasks it fetches ahead about as many as it finishes in 0.2 s, up to `queueCapacity`. A task that waits for its `key` or a retry fills no slot, so more are fetched, up to the same limit. It keeps them for as long as they wait or run.
+ * **Backpressure** A consumer fetches one task per free slot, less the results that wait downstream. It also prefetches as many short tasks as it acknowledged in the last 100 ms, up to 256, and returns them if it slows down and other consumers exist. A fetch is limited to 8 MiB, or one message if that is larger. After three consecutive failures, fetching backs off.
  *
- * **Cancellation** Tasks that a pool cancels, and those whose result is dropped, as by a `break`, go back to the queue when the open fetch ends, usually within a second. A drain fetches no more.
+ * **Cancellation** Cancelled tasks, and those whose result is dropped, return to the queue within about a second. A drain stops fetching.
  *
- * **Guarantees** Each task that was stored is acknowledged after its result was taken, or becomes a dead letter. After a crash or an outage it may run again. There is no order among consumers.
- * While the server is away, everything waits, with a process warning. A consumer errors with a `ConnectionError` if it reaches no server in its first 30 s, or is refused, and with a `ServerVersionError` if the server is too old.
+ * **Guarantees** Every stored task is acknowledged after its result was processed, or becomes a dead letter. It may run more than once. There is no order across consumers.
+ * During a server outage, everything waits, with a process warning. A consumer errors with a `ConnectionError` if it reaches no server in its first 30 s or lacks a permission, and with a `ServerVersionError` if the server is too old.
  *
- * @typeParam T - task: what JSON can hold, unless you give a `codec`. Any other value, such as a `Date` or a `Buffer`, is refused.
+ * @typeParam T - the task type. Without a `codec`, values that JSON would change, such as a `Date` or a `Buffer`, are rejected.
  * @param options - the server and the name of the queue.
  * @returns the queue. It connects when it is first used; close it at the end.
- * @throws OptionError: an option is missing, unknown or wrong.
+ * @throws OptionError: an option is missing, unknown or invalid.
  * @example
  * {@includeCode ../../../../docs/snippets/nats-queue/consume.ts}
  */

@@ -57,7 +57,7 @@ export class QueueSource implements Source, Broker {
   private credits = 0;
   private receivedAt = 0;
   private rebalancedAt = 0;
-  private solvedAt = 0;
+  private solvedAt = -Infinity;
   private lastRunTime = 0;
   private isOnOutcomeChecked = false;
   private isDispatchScheduled = false;
@@ -129,13 +129,16 @@ export class QueueSource implements Source, Broker {
   redeliver(task: unknown, attempts: number, delay: number | undefined, error: unknown): boolean {
     const { backoff } = this.loop;
     const { key, retry } = this.context.streamOptions ?? {};
-    // A retry through the server would let later tasks with the same key overtake this one.
-    const isRetry = delay !== undefined && (!key || backoff.isUnhealthy);
-    // A failure on a machine where everything fails says little about the task.
-    const isInconclusive = !retry && attempts === 1 && backoff.isUnhealthy;
-    if (!isRetry && !isInconclusive) return false;
-    backoff.failed(error);
     const delivery = Message.deliveryOf(task);
+    backoff.failed(error);
+    delivery.isFailureCounted = true;
+    // The failures of a batch are offered before its successes are reported, so they may only seem consecutive.
+    const isBroken = backoff.isUnhealthy && performance.now() - this.solvedAt > PACE_WINDOW_MS;
+    // A retry through the server would let later tasks with the same key overtake this one.
+    const isRetry = delay !== undefined && (!key || isBroken);
+    // A failure on a machine where everything fails says little about the task.
+    const isInconclusive = !retry && attempts === 1 && isBroken;
+    if (!isRetry && !isInconclusive) return false;
     this.settle(delivery, delivery.retry(attempts, delay ?? 0));
     return true;
   }
@@ -302,7 +305,7 @@ export class QueueSource implements Source, Broker {
     const error = toLetterError(thrown);
     const hasHandler = streamOptions && (streamOptions.deadLetters || streamOptions.onOutcome !== onOutcome);
     if (!hasHandler) this.warnOfDeadLetter(delivery.lease, error);
-    this.loop.backoff.failed(thrown);
+    if (!delivery.isFailureCounted) this.loop.backoff.failed(thrown);
     return this.settle(delivery, delivery.deadLetter(error));
   }
 

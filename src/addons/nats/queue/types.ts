@@ -14,9 +14,9 @@ export interface QueueCodec<T> {
 
 /** Options of `openNatsQueue`. An option given as `undefined` means its default. */
 export interface NatsQueueOptions<T = unknown> extends NatsOptions {
-  /** Milliseconds after which the tasks of a silent process go to others, from 500. It does not limit how long a task runs, and applies when the consumer is created. Default 10,000. */
+  /** Milliseconds until the tasks of an unresponsive process are redelivered, at least 500. It does not limit how long a task runs, and applies only when the JetStream consumer is created. Default 10,000. */
   readonly ackWait?: number | undefined;
-  /** The delivery from which on a task runs alone in its stream, a whole number from 2. If that process dies too, or a function such as `processResult` throws, the task becomes a dead letter. A drain or a cancellation never makes one. Default 5. */
+  /** How often a task may crash its consumer, or make `processResult`, `mapAsync` or a `for await` loop throw, before it becomes a dead letter: an integer of at least 2. From this delivery on, it runs alone, so that no other task is blamed. Attempts under `retry` do not count, and a drain or cancellation never creates a dead letter. Default 5. */
   readonly maxDeliveries?: number | undefined;
   /** How tasks are written. Default: JSON in UTF-8, and a `TypeError` for a value that JSON would change. */
   readonly codec?: QueueCodec<T> | undefined;
@@ -36,7 +36,7 @@ export interface QueueMessage<T> {
   readonly subject: string;
   /** Its number in the stream, from 1. It is the same for each delivery. */
   readonly sequence: number;
-  /** How often the server has handed it out, from 1. */
+  /** The number of times that it has been delivered, from 1. This includes retries, and deliveries that were returned unstarted. */
   readonly deliveries: number;
   /** The headers that its publisher gave it. */
   readonly headers: MsgHdrs | undefined;
@@ -44,9 +44,9 @@ export interface QueueMessage<T> {
 
 /** Options of `NatsQueue.consume`. */
 export interface ConsumeOptions {
-  /** Whether the scheduler ends once no task waits and no consumer holds one. While results of its own are not taken, it waits for other consumers at most `ackWait`. Default false: it waits for more. */
+  /** Complete once no task is waiting or held by any consumer. If this consumer has unprocessed results, it waits for the others for at most `ackWait`. Default false: wait for more tasks. */
   readonly untilEmpty?: boolean | undefined;
-  /** Is told of each message that becomes a dead letter without reaching the pool: it cannot be decoded, or has killed its consumers. Default: a process warning. */
+  /** Called for each dead letter that the pool's `deadLetters` option does not see: the message cannot be decoded, or has reached `maxDeliveries`. Default: a process warning, at most three per minute. */
   onRejected?(letter: Pick<QueueDeadLetter<unknown>, 'bytes' | 'error' | 'deliveries'>): void;
 }
 
@@ -56,19 +56,19 @@ export interface QueueConsumer<T> {
   readonly scheduler: Scheduler<QueueMessage<T>>;
   /** Returns the task of a message. */
   readonly payload: (message: QueueMessage<T>) => T;
-  /** Acknowledges a message once its result is taken, gives it back, or makes it a dead letter. If you have an `onOutcome` of your own, end it with `return consumer.onOutcome(outcome)`. */
+  /** Acknowledges, requeues or dead-letters a message. If you pass your own `onOutcome`, end it with `return consumer.onOutcome(outcome)`. */
   readonly onOutcome: (outcome: Outcome<QueueMessage<T>, unknown>) => Promise<void> | undefined;
 }
 
-/** A message that has failed for good. It stays on the server until it is retried or removed. */
+/** A message that has failed permanently. It stays on the server until it is retried or removed. */
 export interface QueueDeadLetter<T> {
   /** The task; `undefined` if it cannot be decoded. */
   readonly data: T | undefined;
   /** The body of the message. */
   readonly bytes: Uint8Array;
-  /** What the solver, the codec or a function such as `processResult` threw, or a `TaskTimeoutError`, `WorkerLostError` or `ConsumerLostError`. The message is cut at 1,000 characters. */
+  /** What the solver, the codec, `processResult` or `mapAsync` threw, or a `TaskTimeoutError`, `WorkerLostError` or `ConsumerLostError`. For a `for await` loop, whose error is not visible to the queue, an `AbortError`. The message is truncated to 1,000 characters. */
   readonly error: { readonly name: string; readonly message: string };
-  /** How often the server had handed it out. 0 if the body left no room to record this and the error. */
+  /** The number of deliveries, or 0 if the body left no room to record this and the error. */
   readonly deliveries: number;
   /** Adds the task to the queue again, with the subject that it had, then removes the letter. */
   retry(): Promise<void>;
@@ -78,22 +78,22 @@ export interface QueueDeadLetter<T> {
 
 /** The numbers of messages in a queue, for all its consumers together. */
 export interface QueueCounts {
-  /** Not handed out yet. */
+  /** Not delivered yet. */
   readonly waiting: number;
-  /** Handed out and not acknowledged, also if they were given back. */
+  /** Delivered but not acknowledged, including those that were returned or wait for a retry. */
   readonly held: number;
   /** Dead letters. */
   readonly dead: number;
 }
 
-/** A durable queue on a NATS server. While the server is away or full, each method waits, and warns after 3 s. */
+/** A durable queue on a NATS server. While the server is unavailable or full, each method waits, and warns after 3 s. */
 export interface NatsQueue<T> extends AsyncDisposable {
   /** Adds a task, and resolves once it is stored. It rejects with a `RangeError` if the body is larger than the server's `max_payload` less 4 KiB. Of tasks with the same `id`, the server stores one in two minutes. If `signal` is aborted, it rejects with the reason, and the task may be stored or not. */
   add(
     task: T,
     options?: { readonly id?: string | undefined; readonly signal?: AbortSignal | undefined },
   ): Promise<void>;
-  /** Adds tasks, up to 256 at a time. Resolves with their number once all are stored. After an error it rejects, and asks for no more. A task that it had asked for is still sent. */
+  /** Adds tasks, with up to 256 in flight, and resolves with their count once all are stored. An Observable is paused if it supports backpressure, and buffered otherwise. On an error it stops reading and rejects; a task that was already requested from an iterator is still sent. */
   addAll(tasks: Iterable<T> | AsyncIterable<T> | Observable<T>): Promise<number>;
   /** Returns options for `workerPool` or `solve`. Nothing is fetched before the pool starts. */
   consume(options?: ConsumeOptions): QueueConsumer<T>;
@@ -101,6 +101,6 @@ export interface NatsQueue<T> extends AsyncDisposable {
   counts(): Promise<QueueCounts>;
   /** Reads the dead letters that exist when the loop begins, oldest first. */
   deadLetters(): AsyncIterable<QueueDeadLetter<T>>;
-  /** Gives back what its consumers still hold, then closes the connection that was opened here. Calls and consumers that have not ended fail with a `ConnectionError`. */
+  /** Returns the tasks that its consumers still hold, then closes the connection unless you passed an open one. Pending calls and consumers fail with a `ConnectionError`. */
   close(): Promise<void>;
 }
