@@ -1,6 +1,8 @@
-import { readJournal } from '../../journal/read-journal.js';
+import { realPath } from '../../journal/real-path.js';
+import { JournalReader, storageError } from '../../journal/storage/journal-reader.js';
 import { number } from '../../monitor/terminal/format-numbers.js';
 import type { RunArguments } from './run-arguments.js';
+import { hasContent } from './run-files.js';
 import type { RunScreen } from './run-screen.js';
 
 /** The tasks that a resumed run passes over. */
@@ -9,20 +11,32 @@ export interface Earlier {
   readonly failed: number;
 }
 
-/** Says how far the runs before a resumed one have come. Undefined if there is no journal that can be read. */
-export async function tellEarlier({ journal }: RunArguments, screen: RunScreen): Promise<Earlier | undefined> {
-  if (!journal?.resume) return undefined;
-  // The run itself begins, mends or refuses a journal that is missing or damaged.
-  const summary = await readJournal(journal.file)
-    .summary()
-    .catch(() => undefined);
-  if (!summary) return undefined;
-  const { done, failed } = summary;
+/**
+ * Reports the progress of earlier runs. Returns undefined if there were none.
+ *
+ * @throws JournalError: the journal cannot be read.
+ */
+export function tellEarlier({ journal }: RunArguments, screen: RunScreen): Earlier | undefined {
+  if (!journal || !hasContent(journal.file)) return undefined;
+  const { done, failed } = countOutcomes(journal.file);
   const again = journal.retryFailed && failed > 0 ? ': those are solved again' : '';
   if (done + failed > 0) {
     screen.messages.line(`rearguard run: earlier runs: ${number(done)} done, ${number(failed)} failed${again}`);
   }
   return { done, failed: journal.retryFailed ? 0 : failed };
+}
+
+/** The run verifies every row of the journal, so this does not. */
+function countOutcomes(path: string): Earlier {
+  let journal: JournalReader | undefined;
+  try {
+    journal = new JournalReader(path, realPath(path));
+    return { done: journal.count('done'), failed: journal.count('failed') };
+  } catch (error) {
+    throw storageError(path, 'read', error);
+  } finally {
+    journal?.close();
+  }
 }
 
 /** Estimates how many of the tasks are left. It is exact if the input is the same as before. */

@@ -5,7 +5,6 @@ import { OptionError, PoolClosedError } from '../../../base/errors/error-classes
 import { LONGEST_MS } from '../../../platform/option-rules.js';
 import { drainOnSignals, type WorkerPool, workerPool } from '../../../pool/extension.js';
 import { fileJournal } from '../../journal/file-journal.js';
-import { readJournal } from '../../journal/read-journal.js';
 import { UsageError } from '../command-line.js';
 import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
 import { Failures } from './failures.js';
@@ -40,7 +39,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
   process.stdout.on('error', (error) => closed.abort(error));
   // Without stderr there is nobody to tell.
   process.stderr.on('error', () => undefined);
-  const earlier = await tellEarlier(given, screen);
+  const earlier = tellEarlier(given, screen);
 
   const textOf = (task: unknown, result: unknown): string | Uint8Array => {
     if (outcomes) return jsonLine({ task, result });
@@ -101,7 +100,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     file?.finish?.();
     failures.finish();
     removeNotes(given);
-    if (failures.count > 0 || (await hasOldFailures(given, screen, earlier))) process.exitCode ??= 1;
+    if (failures.count > 0 || hasOldFailures(screen, earlier)) process.exitCode ??= 1;
   } catch (error) {
     onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
   } finally {
@@ -144,9 +143,8 @@ function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown
 }
 
 /** Whether tasks have failed before a resumed run, which has not solved them again. */
-async function hasOldFailures({ journal }: RunArguments, screen: RunScreen, earlier?: Earlier): Promise<boolean> {
-  if (!journal?.resume || journal.retryFailed) return false;
-  const { failed } = earlier ?? (await readJournal(journal.file).summary());
+function hasOldFailures(screen: RunScreen, earlier: Earlier | undefined): boolean {
+  const failed = earlier?.failed ?? 0;
   if (failed === 0) return false;
   const tasks = `${failed.toLocaleString('en-US')} ${failed === 1 ? 'task' : 'tasks'}`;
   screen.messages.line(`rearguard run: ${tasks} failed in earlier runs: --retry-failed solves them again`);

@@ -82,6 +82,11 @@ export class JournalReader {
     this.database.withReadLock(work);
   }
 
+  /** Counts outcomes without verifying them. */
+  count(status: OutcomeRow['status']): number {
+    return this.isNew ? 0 : this.database.value('SELECT count(*) FROM outcomes WHERE status = ?', status);
+  }
+
   /** Returns the `seq` of a task's outcome, if it has one. */
   find(key: TaskKey): number | undefined {
     return this.database.value(FIND[key.kind], encodeKey(key));
