@@ -23,6 +23,7 @@ it.each<[string, (path: string) => unknown]>([
   ['a flipped bit in an id', (path) => flipBit(path, (bytes) => bytes.indexOf('banana'))],
   ['a flipped bit in the index', (path) => flipBit(path, (bytes) => bytes.lastIndexOf('banana'))],
   ['a flipped bit in the job', (path) => flipBit(path, (bytes) => bytes.indexOf('a function'))],
+  ['a flipped bit in the name of a column', (path) => flipBit(path, (bytes) => bytes.indexOf('status'))],
   ['an edited row', (path) => sql(path, "UPDATE outcomes SET status = 'failed' WHERE seq = 1")],
   ['a truncated file', (path) => truncateSync(path, 10_000)],
 ])('%s is reported before anything runs, and the file is left as it is', async (_, damage) => {

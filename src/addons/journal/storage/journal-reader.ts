@@ -9,6 +9,7 @@ import {
   encodeKey,
   type Meta,
   type OutcomeRow,
+  SCHEMA,
   type TaskKey,
   VERSION,
 } from './schema.js';
@@ -60,10 +61,15 @@ export class JournalReader {
     }
   }
 
-  /** Checks the structure of the file, and that the indexes match the tables. */
+  /** Checks the structure of the file and of its tables, and that the indexes match the tables. */
   checkIntegrity(): void {
     const verdict = this.database.value<string>('PRAGMA db.integrity_check(1)');
     if (verdict !== 'ok') throw corrupt(this.path, verdict.replaceAll('\n', ' '));
+    for (const table of ['outcomes', 'child_tasks', 'meta']) {
+      const sql = this.database.value<string | undefined>('SELECT sql FROM db.sqlite_schema WHERE name = ?', table);
+      const isIntact = sql && SCHEMA.includes(sql.replace('CREATE TABLE ', 'CREATE TABLE db.'));
+      if (!isIntact) throw corrupt(this.path, `the definition of the table ${table} has changed`);
+    }
   }
 
   meta<Key extends keyof Meta>(key: Key): Meta[Key] {
