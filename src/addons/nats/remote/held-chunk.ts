@@ -4,7 +4,7 @@ import { HEARTBEAT_MS, type MachineStatus, type Reply, type Report } from './pro
 import type { Job, JobOutcome, Runner } from './runner.js';
 
 /** Tasks that have not started after this time are given back, so that other machines can run them. */
-const MAX_WAIT_MS = 50;
+const MAX_WAIT_MS = 100;
 const RETRY_MS = 250;
 /** A chunk for other machines keeps coming back while they are busy, so its delay grows by this much each time. */
 const REDELIVERY_STEP_MS = 10;

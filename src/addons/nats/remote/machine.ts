@@ -54,7 +54,7 @@ export class Machine implements Host {
   }
 
   changed(): void {
-    if (this.runner.demand > 0) this.loop?.wake();
+    if (this.demand() > 0) this.loop?.wake();
     this.changed$.next();
   }
 
@@ -97,7 +97,8 @@ export class Machine implements Host {
   /** Returns the number of chunks to fetch. */
   private demand(): number {
     if (this.exclusive || this.isPaused || performance.now() < this.resumeAt) return 0;
-    let count = Math.ceil(this.runner.demand / this.runner.expectedChunkSize);
+    let count = this.runner.demand;
+    if (count <= 0) return 0;
     for (const { phase } of this.chunks.values()) if (phase === 'claiming') count--;
     return count;
   }

@@ -4,13 +4,12 @@ import { unpack } from '../../../base/serialization/pack-values.js';
 import { packError, packValue, type WireFailure, type WireResult, type WireTask } from './protocol.js';
 
 /** Target running time of a chunk: long enough to amortize its messages. */
-const CHUNK_MS = 10;
+const CHUNK_MS = 20;
 const MAX_CHUNK_SIZE = 256;
 /** Below this running time, the round trip to a worker dominates, so each slot is given several tasks at once. */
-const TINY_TASK_MS = 0.5;
+const TINY_TASK_MS = 2;
+/** Kept small, because tasks inside the pool cannot be given back if they turn out to be long. */
 const TINY_TASKS_PER_SLOT = 2;
-/** Weight of the latest task in the moving average of the running time. */
-const SMOOTHING = 0.1;
 
 export type Run = (task: unknown, options: Pick<TaskOptions, 'solver' | 'signal'>) => Promise<unknown>;
 
@@ -31,14 +30,14 @@ export class Runner {
   slots = 1;
   /** How the task ended that, of all finished ones, started last. */
   lastOutcome: JobOutcome['type'] | undefined;
-  /** Number of tasks in the latest chunk. */
-  expectedChunkSize = 1;
+  private latestChunkSize = 1;
   private readonly waiting = new Set<Job>();
   private readonly running = new Map<Job, AbortController>();
   /** Creating a controller takes longer than a tiny task, so those that were not aborted are reused. */
   private readonly controllers: AbortController[] = [];
-  /** Moving average in ms; `Infinity` if unknown. */
+  /** The mean of the latest sample in ms; `Infinity` if unknown. */
   private runTime = Infinity;
+  private sample = { tasks: 0, ms: 0 };
   private canQueueInPool = true;
   private started = 0;
   private latestFinished = 0;
@@ -53,9 +52,11 @@ export class Runner {
     return Math.min(MAX_CHUNK_SIZE, Math.floor((this.slots * CHUNK_MS) / this.runTime));
   }
 
-  /** Number of further tasks that could start soon. */
+  /** Number of further chunks that could start soon. */
   get demand(): number {
-    return this.slots + this.tasksPerChunk - this.running.size - this.waiting.size;
+    const tasks = this.slots + this.tasksPerChunk - this.running.size - this.waiting.size;
+    // One small chunk must not cause a fetch of many that turn out to be full.
+    return Math.ceil(tasks / Math.max(this.latestChunkSize, this.tasksPerChunk / 2));
   }
 
   /** Returns the error of a pool that has failed, which rejects every call with it. */
@@ -64,7 +65,7 @@ export class Runner {
   }
 
   add(jobs: readonly Job[]): void {
-    this.expectedChunkSize = Math.max(1, jobs.length);
+    this.latestChunkSize = Math.max(1, jobs.length);
     for (const job of jobs) this.waiting.add(job);
     this.fill();
   }
@@ -80,6 +81,16 @@ export class Runner {
     this.waiting.delete(job);
     this.running.get(job)?.abort();
     this.running.delete(job);
+  }
+
+  /** Averages over a chunk's worth of work, so that one delayed task does not shrink the chunks. */
+  private measure(runTime: number): void {
+    const { sample } = this;
+    sample.tasks++;
+    sample.ms += runTime;
+    if (sample.tasks < this.tasksPerChunk && sample.ms < this.slots * CHUNK_MS) return;
+    this.runTime = sample.ms / sample.tasks;
+    this.sample = { tasks: 0, ms: 0 };
   }
 
   private fill(): void {
@@ -115,7 +126,7 @@ export class Runner {
     const failure = (thrown: unknown): JobOutcome => ({ type: 'failure', failure: [id, packError(thrown), elapsed()] });
     const onResult = (result: unknown): JobOutcome => {
       const runTime = elapsed();
-      this.runTime = this.runTime === Infinity ? runTime : this.runTime + SMOOTHING * (runTime - this.runTime);
+      this.measure(runTime);
       return { type: 'result', result: [id, packValue('result', result), runTime] };
     };
     const onError = (error: unknown): JobOutcome => {

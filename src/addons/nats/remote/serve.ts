@@ -35,8 +35,8 @@ export interface PoolServer {
  * Runs the tasks of all `remote` workers with the same `name` in a pool. Call it on each machine. It starts at once,
  * reconnects after outages, and keeps the process alive until it is closed.
  *
- * **Backpressure** It fetches a task for each free slot of the pool, and about 10 ms of short tasks in advance. Tasks
- * that have not started after 50 ms go to other machines.
+ * **Backpressure** It fetches a task for each free slot of the pool, and about 20 ms of short tasks in advance. Tasks
+ * that have not started after 100 ms go to other machines.
  *
  * **Cancellation** A running task is aborted when its caller cancels it or has been disconnected for `ackWait`. Closing
  * the pool, for example through `drainOnSignals`, also closes the server gracefully.
@@ -57,7 +57,7 @@ export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): Pool
     timeout: or(milliseconds),
     maxAttempts: or(whole(1)),
   });
-  const runner = new Runner((task, call) => pool.run(task as never, { ...call, timeout, maxAttempts } as never));
+  const runner = new Runner((task, { solver, signal }) => pool.run(task as never, { solver, signal, timeout, maxAttempts } as never));
   const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
   // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.
   const closed = machine.closed.then(() => undefined);
