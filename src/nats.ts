@@ -1,5 +1,5 @@
 /**
- * A durable work queue on NATS JetStream, for pools on many machines. Node only. Install its client first:
+ * Distributed pools and a durable work queue on NATS JetStream. Node only. Install its client first:
  * `npm install @nats-io/transport-node @nats-io/jetstream @nats-io/obj`.
  *
  * @module rearguard/nats

@@ -75,11 +75,19 @@ export class Broker {
     void this.watchPermissions(this.clients);
   }
 
-  /** Stores a chunk. Call the returned function once no machine needs to read it. */
-  async publishChunk({ caller, chunk, isExclusive }: ChunkAddress, tasks: readonly WireTask[]): Promise<() => void> {
+  /** Stores a chunk, retrying while it `isWanted`. Call the returned function once no machine needs to read it. */
+  async publishChunk(
+    { caller, chunk, isExclusive }: ChunkAddress,
+    tasks: readonly WireTask[],
+    isWanted: () => boolean,
+  ): Promise<() => void> {
     const subject = `${this.prefix}.tasks.${caller}.${chunk}.${isExclusive ? 'exclusive' : 'shared'}`;
     const { body, release } = await this.fit(encode({ message: tasks }));
-    await this.stream.request('send tasks to', (clients) => publish(clients, subject, body, `${caller}.${chunk}`));
+    await this.connection.request('send tasks to', async (clients, isRetry) => {
+      if (!isWanted()) return;
+      if (isRetry) await this.stream.ensure(clients);
+      await publish(clients, subject, body, `${caller}.${chunk}`);
+    });
     return release;
   }
 

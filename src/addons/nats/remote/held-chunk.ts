@@ -85,7 +85,12 @@ export class HeldChunk {
   }
 
   private async claim(): Promise<Reply | undefined> {
-    const reply = await this.send('claim', noProgress());
+    const deadline = performance.now() + this.host.ackWait;
+    let reply = await this.send('claim', noProgress());
+    while (reply === 'no answer' && !this.host.isClosing && performance.now() < deadline) {
+      await this.wait(RETRY_MS);
+      reply = await this.send('claim', noProgress());
+    }
     if (typeof reply === 'object') return reply;
     // Its other chunks would only hold up the machines. If the caller is alive after all, it sends them again.
     this.host.broker.purge(this.delivery.caller);

@@ -165,12 +165,13 @@ export class RemoteLink implements Link {
   }
 
   private async publish(chunk: Chunk): Promise<void> {
+    const isWanted = (): boolean => chunk.tasks.size > 0;
     await this.opened;
-    if (chunk.tasks.size === 0) return;
+    if (!isWanted()) return;
     const address = { caller: this.caller, chunk: chunk.id, isExclusive: chunk.isExclusive };
     const tasks = [...chunk.tasks].map(({ wire }) => wire);
-    const release = await this.broker.publishChunk(address, tasks);
-    if (chunk.tasks.size > 0) this.published.set(chunk.id, { missing: 0, release });
+    const release = await this.broker.publishChunk(address, tasks, isWanted);
+    if (isWanted()) this.published.set(chunk.id, { missing: 0, release });
     else release();
   }
 

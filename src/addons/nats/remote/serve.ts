@@ -57,7 +57,9 @@ export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): Pool
     timeout: or(milliseconds),
     maxAttempts: or(whole(1)),
   });
-  const runner = new Runner((task, { solver, signal }) => pool.run(task as never, { solver, signal, timeout, maxAttempts } as never));
+  const runner = new Runner((task, { solver, signal }) =>
+    pool.run(task as never, { solver, signal, timeout, maxAttempts } as never),
+  );
   const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
   // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.
   const closed = machine.closed.then(() => undefined);
