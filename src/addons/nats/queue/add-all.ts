@@ -1,4 +1,4 @@
-import { isObservable, type Observable } from 'rxjs';
+import { isObservable, map, type Observable } from 'rxjs';
 import { onAbort } from '../../../base/interop/abort-listeners.js';
 import { mapAsync } from '../../../pool/extension.js';
 import { unlessAborted } from '../connection.js';
@@ -45,15 +45,16 @@ export async function addAll<T>(
   // `mapAsync` pauses upstream stages, and lets an upstream queue acknowledge a result only once it is stored here.
   const subscribe = (tasks$: Observable<T>): Promise<void> => {
     let turn = Promise.resolve();
-    const add = (task: T): Promise<void> => {
-      const body = encode(task);
+    const add = (body: Body): Promise<void> => {
       const stored = turn.then(() => send(body));
       turn = turn.then(waitForCapacity);
       turn.catch((error) => failed.abort(error));
       return stored;
     };
     return new Promise((complete, error) => {
-      const subscription = tasks$.pipe(mapAsync(add, { concurrency: MAX_IN_FLIGHT })).subscribe({ complete, error });
+      // A task is encoded before it waits, because its producer may reuse the object.
+      const stored$ = tasks$.pipe(map(encode), mapAsync(add, { concurrency: MAX_IN_FLIGHT }));
+      const subscription = stored$.subscribe({ complete, error });
       onAbort(failed.signal, () => subscription.unsubscribe());
     });
   };
