@@ -1,5 +1,5 @@
 import { isObservable } from 'rxjs';
-import type { Connection, Producer, Receiver, Ticket } from '../base/contract/pipeline.js';
+import type { Connection, ConsumerFailure, Producer, Receiver, Ticket } from '../base/contract/pipeline.js';
 import type { Stage } from '../base/contract/source.js';
 import { Held } from '../base/interop/held.js';
 import { ownValue } from '../base/serialization/clone-fault.js';
@@ -113,10 +113,11 @@ export class Inlet implements Receiver {
   }
 
   /** No value will arrive any more. If the source is complete, what it has kept back was filtered out. */
-  settle(isComplete: boolean): void {
+  settle(isComplete: boolean, failure?: ConsumerFailure): void {
     const { carried } = this;
     this.carried = undefined;
-    carried?.release(isComplete);
+    // An error during an emission was thrown by an operator such as `map`. Any other error is no fault of the values.
+    carried?.release(isComplete, emittingProducer()?.hold && failure);
   }
 
   private get isAboveHighWaterMark(): boolean {

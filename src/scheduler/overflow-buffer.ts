@@ -181,7 +181,7 @@ export class OverflowBuffer<T> implements InputBuffer {
   private endWith(ending: Ending): void {
     this.ending ??= ending;
     // Before the end is passed on: a journal must be free by then.
-    this.inlet.settle(this.ending.kind === 'end');
+    this.inlet.settle(this.ending.kind === 'end', 'error' in this.ending ? this.ending : undefined);
     this.flush();
     this.inlet.release();
   }
