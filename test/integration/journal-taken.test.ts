@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { mapAsync, openPool, type Pool, pullFrom, type SolveOptions } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
-import { bufferCount, filter, from, lastValueFrom, map, type Observable, share, take, toArray } from 'rxjs';
+import { bufferCount, filter, from, lastValueFrom, map, type Observable, retry, share, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { acknowledged, copyJournal, folder } from '../support/journaled.js';
@@ -191,4 +191,17 @@ it('the next run does not wait for an iterator that was left without a word', as
   const other = open((task) => task);
   expect(await lastValueFrom(other.solve(TASKS, options).pipe(toArray()))).toEqual(TASKS.slice(1));
   await other.close();
+});
+
+it('resumes when retry() resubscribes during the emission of a result', async () => {
+  const { pool, options } = job();
+  const saved = new Set<number>();
+  let calls = 0;
+  const save = (result: number) => {
+    if (++calls === 10) throw new Error('the database is busy');
+    saved.add(result);
+  };
+  await end(pool.solve(TASKS, options).pipe(mapAsync(save), retry(1)));
+  expect(sorted([...saved])).toEqual(TASKS);
+  await pool.close();
 });

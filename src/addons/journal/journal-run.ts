@@ -1,3 +1,4 @@
+import type { Ticket } from '../../base/contract/pipeline.js';
 import type { Task } from '../../base/contract/task.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import type { StreamControl, StreamInfo, StreamOptions } from '../../pool/extension.js';
@@ -26,6 +27,8 @@ export interface JournalSettings {
 export interface RunListener {
   settled(how: 'stored' | 'cancelled'): void;
   consumed(): void;
+  /** See `Source.ticketFor`. */
+  ticketFor(task: unknown): Ticket | undefined;
 }
 
 /** Acknowledgements are saved at this interval, in milliseconds. A kill repeats the results of the last one. */
@@ -49,6 +52,8 @@ export class JournalRun {
   readonly tracker: DeliveryTracker = new DeliveryTracker(() => this.deliveryChanged());
   /** If nothing handles failed tasks, the first one ends the stream, and the next run executes it again. */
   storesFailures = false;
+  /** The stream delivers nothing more, although it may not have ended yet. */
+  isMuted = false;
   onFatal: ((error: unknown) => void) | undefined;
   listener: RunListener | undefined;
   private readonly control: StreamControl;
@@ -135,8 +140,7 @@ export class JournalRun {
   private connect(): JournalWriter {
     const { path, syncMs } = this.settings;
     this.realPath = realPath(path);
-    // An abandoned iterator never finishes with its results, so a new run does not wait for that.
-    for (const run of openRuns) if (run.realPath === this.realPath && run.state === 'ended') run.close();
+    for (const run of openRuns) if (run.realPath === this.realPath) run.giveWay();
     this.unlock = lockJournal(path, this.realPath);
     if (openRuns.size === 0) process.on('exit', closeAll);
     openRuns.add(this);
@@ -144,10 +148,21 @@ export class JournalRun {
     return this.writer;
   }
 
+  /**
+   * Frees the journal for a new run, unless this one is still active. `retry()` resubscribes before the previous stream
+   * has ended, and an abandoned iterator never finishes with its results.
+   */
+  private giveWay(): void {
+    if (this.state !== 'ended' && !this.isMuted) return;
+    this.crashFile?.remove();
+    this.close();
+  }
+
   private close(): void {
     if (this.state === 'closed') return;
     if (this.state !== 'opening') this.saveDelivery();
     this.state = 'closed';
+    this.tracker.dropTickets();
     this.writer?.close();
     this.writer = undefined;
     this.unlock?.();

@@ -57,7 +57,7 @@ export class JournalSink implements ResultSink {
     values: readonly unknown[],
     times: readonly number[] | number,
   ): number {
-    if (values[0] instanceof Receipt) return this.inner.deliver(worker, tasks, values, times);
+    if (values[0] instanceof Receipt) return this.passResults(worker, tasks, values as Receipt[], times);
     const receipts = tasks.map((task, i) => new Receipt(values[i], this.draftOf(task).delivery));
     const isStored = this.store(tasks, (task, i) => {
       const draft = this.draftOf(task);
@@ -66,7 +66,7 @@ export class JournalSink implements ResultSink {
       return this.successOf(task, worker, typeof times === 'number' ? times : times[i]);
     });
     if (!isStored) return 0;
-    const consumed = this.inner.deliver(worker, tasks, receipts, times);
+    const consumed = this.passResults(worker, tasks, receipts, times);
     this.run.settle(tasks, 'stored');
     return consumed;
   }
@@ -127,6 +127,7 @@ export class JournalSink implements ResultSink {
   }
 
   mute(reason: unknown, keepsEarlier?: boolean): void {
+    if (!keepsEarlier) this.run.isMuted = true;
     this.inner.mute(reason, keepsEarlier);
   }
 
@@ -170,6 +171,20 @@ export class JournalSink implements ResultSink {
         task: toText(child.value, run.serializer),
       })),
     };
+  }
+
+  private passResults(
+    worker: WorkerId,
+    tasks: readonly Task[],
+    receipts: readonly Receipt[],
+    times: readonly number[] | number,
+  ): number {
+    const { listener, tracker } = this.run;
+    tasks.forEach(({ value }, i) => {
+      const ticket = listener?.ticketFor(value);
+      if (ticket) tracker.attachTicket(receipts[i] as Receipt, ticket);
+    });
+    return this.inner.deliver(worker, tasks, receipts, times);
   }
 
   private passFailure(task: Task, last: FailedAttempt, receipt: Receipt): void {

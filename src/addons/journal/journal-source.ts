@@ -1,4 +1,5 @@
 import { warn } from '#platform';
+import type { Ticket } from '../../base/contract/pipeline.js';
 import type { MemberState } from '../../base/contract/quorum.js';
 import type { HandoverWatch, OpenSource, Source, SourceSink, SourceStartOptions } from '../../base/contract/source.js';
 import { Replay } from './delivery/replay.js';
@@ -94,6 +95,10 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
       this.reportState = report;
       this.reportIfStopped();
     };
+  }
+
+  ticketFor(task: unknown): Ticket | undefined {
+    return this.scheduler?.ticketFor?.(task);
   }
 
   isSpent(): boolean {

@@ -2,7 +2,7 @@ import type { SchedulerLike } from 'rxjs';
 import type { CloneCheck } from '../serialization/clone-warning.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { FailedAttempt } from './outcome.js';
-import type { Producer, UpstreamHandle } from './pipeline.js';
+import type { Producer, Ticket, UpstreamHandle } from './pipeline.js';
 import type { MemberState } from './quorum.js';
 
 /** Tasks whose outcome is known from an earlier run: either any number with one result each, or one task. */
@@ -80,6 +80,8 @@ export interface Source {
    * `stopped` or `lost`. Absent for all other schedulers, which are busy until they have ended or were closed.
    */
   readonly watch?: ((report: (state: MemberState) => void) => void) | undefined;
+  /** Returns a ticket that delays the acknowledgement of an unsettled task until its result is processed. */
+  ticketFor?(task: unknown): Ticket | undefined;
 }
 
 /** A source that can take tasks back, to deliver them again here or elsewhere. Such tasks get no outcome. */

@@ -1,13 +1,27 @@
+import { join } from 'node:path';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { mapAsync, OptionError, openPool, pullFrom, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
 import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
-import { bufferCount, concat, filter, lastValueFrom, type Observable, range, Subject, take, throwError } from 'rxjs';
+import {
+  bufferCount,
+  concat,
+  filter,
+  lastValueFrom,
+  map,
+  type Observable,
+  range,
+  Subject,
+  take,
+  throwError,
+} from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { queueCommand } from '../../../src/addons/command/queue/queue-command.js';
 import { readRunArguments } from '../../../src/addons/command/run/run-arguments.js';
 import { queueOfRun } from '../../../src/addons/command/run/run-on-queue.js';
 import { Money, serializer } from '../../fixtures/serializer/serializer.mjs';
+import { folder } from '../../support/journaled.js';
 import { fakeJetStream } from './fake-jetstream.js';
 
 vi.mock('#nats-jetstream', () => ({
@@ -488,6 +502,29 @@ it.for(['mapAsync', 'for await', 'batches'])(
   },
 );
 
+it.for(['map', 'mapAsync after a journal'])('saves all results but the one that throws in %s', async (where) => {
+  const { queue, counts, letters } = await queueOf(numbers(20), { maxDeliveries: 3 });
+  const journal = where === 'map' ? undefined : fileJournal(join(folder(), 'job.journal'));
+  const saved = new Set<number>();
+  const check = (n: number) => {
+    if (n === 3) throw new Error('malformed');
+    return n;
+  };
+  const saved$ = workerPool({
+    ...queue.consume({ untilEmpty: true }),
+    worker: sleeper(1),
+    size: 1,
+    ...(journal && { journal, id: ({ data }: { data: number }) => String(data) }),
+  }).pipe(
+    map((n) => (where === 'map' ? check(n) : n)),
+    mapAsync((n) => wait(20).then(() => saved.add(check(n)))),
+  );
+  for (const _ of numbers(3)) await expect(after(1_000, lastValueFrom(saved$))).rejects.toThrow('malformed');
+  await after(2_000, lastValueFrom(saved$));
+  expect(await letters()).toMatchObject([{ data: 3 }]);
+  expect([saved.size, await counts()]).toEqual([19, { ...EMPTY, dead: 1 }]);
+});
+
 it('makes no dead letter when a loop breaks at a different task each time', async () => {
   const { queue, counts } = await queueOf(numbers(8), { maxDeliveries: 2 });
   const saveOne = async () => {
@@ -579,6 +616,16 @@ it('adds the values of an Observable in order, also those before its error', asy
   );
   await expect(after(100, queue.addAll(failing$))).rejects.toThrow('broken');
   expect(inQueue()).toEqual(numbers(302));
+});
+
+it('adds each state of an object that an Observable reuses', async () => {
+  const queue = openNatsQueue<number[]>({ connection: server.connection, name: 'q' });
+  ends.push(() => queue.close());
+  const reused = [0];
+  await after(200, queue.addAll(range(300).pipe(map((n) => reused.fill(n)))));
+  const run = watch(workerPool({ ...queue.consume(), worker: inlineWorker(([n]: number[]) => n), size: 1 }));
+  await pass(1_000);
+  expect(run.values).toEqual(numbers(300));
 });
 
 it('pauses an Observable while the server is away, and unsubscribes when the queue is closed', async () => {

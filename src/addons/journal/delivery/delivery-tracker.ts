@@ -1,4 +1,5 @@
 import type { FailedAttempt } from '../../../base/contract/outcome.js';
+import type { Ticket } from '../../../base/contract/pipeline.js';
 import { Claim } from '../../../base/interop/claim.js';
 import { Held } from '../../../base/interop/held.js';
 import type { Meta } from '../storage/schema.js';
@@ -42,6 +43,8 @@ export class DeliveryTracker {
   buffer: { readonly size: number } | undefined;
   readonly onChange: () => void;
   private held = 0;
+  /** The scheduler's tickets for the receipts that have not reached the consumer. */
+  private readonly sourceTickets = new Map<Receipt, Ticket>();
 
   constructor(onChange: () => void) {
     this.onChange = onChange;
@@ -86,15 +89,30 @@ export class DeliveryTracker {
     return receipt;
   }
 
+  /** A stored result is replayed only if its message comes again, so a queue must keep that until it is processed. */
+  attachTicket(receipt: Receipt, ticket: Ticket): void {
+    this.sourceTickets.set(receipt, ticket);
+  }
+
+  /** Tells the scheduler that the remaining receipts will not reach the consumer. */
+  dropTickets(): void {
+    for (const ticket of this.sourceTickets.values()) ticket.release(false);
+    this.sourceTickets.clear();
+  }
+
   /** Exchanges a receipt for a value with a ticket. The consumer acknowledges it by releasing the ticket. */
-  handOver({ delivery, replayedBytes }: Receipt, value: unknown): Held {
+  handOver(receipt: Receipt, value: unknown): Held {
+    const { delivery, replayedBytes } = receipt;
+    const sourceTicket = this.sourceTickets.get(receipt);
+    this.sourceTickets.delete(receipt);
     this.held++;
     if (replayedBytes !== undefined) {
       this.replaying.count--;
       this.replaying.bytes -= replayedBytes;
       this.onChange();
     }
-    const ticket = new Claim((isDone) => {
+    const ticket = new Claim((isDone, failure) => {
+      sourceTicket?.release(isDone, failure);
       this.held--;
       if (isDone) delivery.openReceipts--;
       if (delivery.openReceipts === 0 && delivery.seq !== undefined) this.unacknowledged.delete(delivery.seq);

@@ -1,6 +1,6 @@
 import { warn } from '#platform';
 import type { Outcome } from '../../../base/contract/outcome.js';
-import type { ConsumerFailure, Producer } from '../../../base/contract/pipeline.js';
+import type { ConsumerFailure, Producer, Ticket } from '../../../base/contract/pipeline.js';
 import type { Broker, Source, SourceSink, SourceStartOptions, Stage } from '../../../base/contract/source.js';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { originalError } from '../../../base/errors/original-error.js';
@@ -120,6 +120,10 @@ export class QueueSource implements Source, Broker {
     this.fail(reason);
     for (const delivery of this.consuming) this.onConsumed(delivery, false, undefined);
     return this.released;
+  }
+
+  ticketFor(task: unknown): Ticket | undefined {
+    return task instanceof Message ? Message.deliveryOf(task).claim.join(undefined) : undefined;
   }
 
   earlierAttempts(task: unknown): number {
