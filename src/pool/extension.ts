@@ -4,6 +4,7 @@
 // The public API, which add-ons cannot import from an entry point.
 export { drainOnSignals } from './api/drain-on-signals.js';
 export { mapAsync } from './api/map-async.js';
+export { openPool } from './api/open-pool.js';
 export type { Pool } from './api/pool.js';
 export { workerPool } from './api/worker-pool.js';
 export { WorkerPool } from './api/worker-pool-observable.js';

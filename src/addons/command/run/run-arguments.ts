@@ -1,4 +1,4 @@
-import type { PoolOptions, SolveOptions } from '../../../base/contract/pool-options.js';
+import type { PoolOptions, SolveOptions, TaskOptions } from '../../../base/contract/pool-options.js';
 import type { FileJournalOptions } from '../../journal/file-journal.js';
 import { asText, duration, fileUrl, oneOf, rateOf, UsageError, wholeNumber } from '../command-line.js';
 import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
@@ -36,20 +36,31 @@ const FLAGS = {
   trace: flag(asText),
   nats: flag(asText),
   queue: flag(asText),
+  serve: flag(asText),
+  replicas: flag(wholeNumber),
   'until-empty': toggle(),
   help: toggle(),
 };
 
+const NATS_FLAGS = ['nats', 'replicas', ...Object.keys(CONNECTION_FLAGS)];
+/** The flags that configure a serving machine. Everything else is up to the caller. */
+const SERVE_FLAGS = ['size', 'concurrency', 'isolation', 'recycle', 'spread', 'timeout', 'rate', 'progress'];
+
 export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
 rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
+rearguard run WORKER --nats URL --serve NAME [--replicas N]   serves remote()
 ${helpOf(FLAGS)}
 Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
 
-/** A queue on a NATS server, and how to reach it. */
-export interface QueueAddress {
+/** A name on a NATS server, and how to reach it. */
+export interface NatsAddress {
   readonly servers: string;
   readonly name: string;
   readonly login: ConnectionFlags;
+  readonly replicas: number | undefined;
+}
+
+export interface QueueAddress extends NatsAddress {
   readonly untilEmpty: boolean;
 }
 
@@ -59,6 +70,8 @@ export interface RunArguments {
   readonly worker: URL;
   /** Where the tasks come from, if not from files. */
   readonly queue?: QueueAddress | undefined;
+  /** The name under which to serve `remote` callers. */
+  readonly serve?: NatsAddress | undefined;
   /** Files with tasks; `-` is standard input. */
   readonly files: readonly string[];
   /** Whether tasks are lines of text instead of JSON, and results that are text are printed as they are. */
@@ -75,7 +88,9 @@ export interface RunArguments {
   readonly progress: 'auto' | 'always' | 'never';
   readonly report: string | undefined;
   readonly trace: string | undefined;
-  readonly options: PoolOptions & Pick<SolveOptions<unknown, unknown>, 'solver' | 'ordered' | 'retry' | 'timeout'>;
+  readonly options: PoolOptions &
+    Pick<SolveOptions<unknown, unknown>, 'solver' | 'ordered' | 'retry'> &
+    Pick<TaskOptions, 'timeout'>;
 }
 
 /**
@@ -86,16 +101,19 @@ export interface RunArguments {
 export function readRunArguments(args: readonly string[]): RunArguments | undefined {
   const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
   if (given.help) return undefined;
-  const queue = takeQueue(given);
+  const serve = serveOf(given);
+  const queue = queueOf(given);
   const worker = workerOf(given, others[0]);
   const files = others.slice(1);
   if (queue && files.length > 0) throw new UsageError(`--queue takes no FILE: fill it with rearguard queue add`);
+  if (serve && files.length > 0) throw new UsageError('--serve takes no FILE: its tasks come from remote() callers');
   if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
     throw new UsageError('--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines');
   }
   return {
     worker,
     queue,
+    serve,
     files: files.length > 0 || queue ? files : ['-'],
     lines: given.lines ?? false,
     outcomes: given.outcomes ?? false,
@@ -112,22 +130,34 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
   };
 }
 
-/** Removes the flags of a queue. The remaining flags apply to every run. */
-function takeQueue(given: Given<typeof FLAGS> & ConnectionFlags): QueueAddress | undefined {
-  const { queue: name, nats: servers, 'until-empty': untilEmpty = false } = given;
+type GivenFlags = Given<typeof FLAGS> & ConnectionFlags;
+
+function addressOf(given: GivenFlags, option: string, name: string): NatsAddress {
+  if (given.nats === undefined) throw new UsageError(`--${option} needs --nats URL`);
+  return { servers: given.nats, name, login: given, replicas: given.replicas };
+}
+
+function serveOf(given: GivenFlags): NatsAddress | undefined {
+  if (given.serve === undefined) return undefined;
+  const unsupported = Object.keys(given).find((option) => !['serve', ...SERVE_FLAGS, ...NATS_FLAGS].includes(option));
+  if (unsupported) {
+    throw new UsageError(`--${unsupported} cannot be used with --serve, which accepts --${SERVE_FLAGS.join(', --')}`);
+  }
+  return addressOf(given, 'serve', given.serve);
+}
+
+function queueOf(given: GivenFlags): QueueAddress | undefined {
+  const { queue: name, 'until-empty': untilEmpty = false } = given;
   if (name === undefined && untilEmpty) throw new UsageError('--until-empty needs --queue NAME');
   if (name === undefined) return undefined;
-  if (servers === undefined) throw new UsageError('--queue needs --nats URL');
   const needless = ['journal', 'dead'].find((option) => option in given);
   if (needless) throw new UsageError(`--${needless} is for files: a queue keeps its tasks and dead letters itself`);
-  const login = Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((key) => [key, Reflect.get(given, key)]));
-  for (const option of ['nats', ...Object.keys(CONNECTION_FLAGS)]) Reflect.deleteProperty(given, option);
-  return { servers, name, login, untilEmpty };
+  return { ...addressOf(given, 'queue', name), untilEmpty };
 }
 
 function workerOf(given: Given<typeof FLAGS>, file: string | undefined): URL {
-  const useless = ['nats', ...Object.keys(CONNECTION_FLAGS)].find((option) => option in given);
-  if (useless) throw new UsageError(`--${useless} needs --queue NAME`);
+  const useless = (given.queue ?? given.serve) === undefined && NATS_FLAGS.find((option) => option in given);
+  if (useless) throw new UsageError(`--${useless} needs --queue NAME or --serve NAME`);
   if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
   return fileUrl(file);
 }

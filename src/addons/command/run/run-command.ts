@@ -10,7 +10,8 @@ export async function runCommand(args: readonly string[]): Promise<void> {
     if (!given) return void process.stdout.write(`${RUN_HELP}\n`);
     const own = await withOwnStdio(given, args);
     // Loaded only now, so that help and mistyped options are answered at once.
-    if (own) await (await import('./run-tasks.js')).runTasks(own);
+    if (own?.serve) await (await import('./serve-callers.js')).serveCallers(own.serve, own);
+    else if (own) await (await import('./run-tasks.js')).runTasks(own);
   } catch (thrown) {
     // What the reader of the tasks throws arrives as the cause of a SourceError.
     const error = thrown instanceof RearguardError && thrown.cause instanceof UsageError ? thrown.cause : thrown;

@@ -13,14 +13,14 @@ const dataOf = (message: unknown): unknown => (message as QueueMessage<unknown>)
 
 /** Opens the queue of `rearguard run --queue`. `consume` turns options that take tasks into those of its consumer. */
 export function queueOfRun(
-  { servers, name, login, untilEmpty }: QueueAddress,
+  { servers, name, login, replicas, untilEmpty }: QueueAddress,
   given: RunArguments,
   failures: Failures,
 ): { consume(options: Options): Options; close(): Promise<void> } {
   const utf8 = new TextDecoder('utf-8', { fatal: true });
   const decode = (body: Uint8Array): unknown => (given.lines ? utf8.decode(body) : parseTask(utf8.decode(body), given));
   const connection = connectionOptions(servers, login, process.env);
-  const queue = openNatsQueue({ connection, name, codec: { encode: jsonLine, decode } });
+  const queue = openNatsQueue({ connection, name, replicas, codec: { encode: jsonLine, decode } });
   const consumer = queue.consume({
     untilEmpty,
     onRejected({ bytes, error, deliveries }) {

@@ -1,5 +1,5 @@
-import type { WorkerPool } from '../../../pool/extension.js';
-import { type Progress, showProgress } from '../../monitor/terminal/show-progress.js';
+import { filter, type Subscription, take } from 'rxjs';
+import { type Progress, showProgress, type Watched } from '../../monitor/terminal/show-progress.js';
 import type { OutputFile } from './output-files.js';
 import { TextOutput, type WriteText, writerOf } from './text-output.js';
 
@@ -22,10 +22,22 @@ export class RunScreen {
     this.messages = new TextOutput(stderr, this.writer(stderr));
   }
 
-  watch(pool: WorkerPool<unknown>): void {
+  watch(pool: Watched): void {
     if (!this.showsProgress) return;
     const { stdout, stderr } = process;
     this.progress = showProgress(pool, { screen: stdout.isTTY && stderr.isTTY ? stdout : stderr });
+  }
+
+  /** Explains the graceful shutdown when a signal starts it. */
+  announceInterrupt({ status$ }: Watched): Subscription {
+    const interrupted$ = status$.pipe(
+      // A signal sets the exit code before it closes the pool.
+      filter(({ closing }) => closing && process.exitCode !== undefined),
+      take(1),
+    );
+    return interrupted$.subscribe(() => {
+      this.messages.line('rearguard run: interrupted: finishes the running tasks; a second signal stops at once');
+    });
   }
 
   /** Ends the progress. What is written from now on comes below it. */

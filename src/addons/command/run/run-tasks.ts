@@ -1,4 +1,4 @@
-import { filter, firstValueFrom, lastValueFrom, take } from 'rxjs';
+import { firstValueFrom, lastValueFrom } from 'rxjs';
 import type { SolveOptions, WorkerPoolOptions } from '../../../base/contract/pool-options.js';
 import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import { OptionError, PoolClosedError } from '../../../base/errors/error-classes.js';
@@ -87,14 +87,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
   pool$.logs$.subscribe(({ text }) => screen.messages.line(text));
   await writeAbout(pool$, given, earlier);
   screen.watch(pool$);
-  const interrupted$ = pool$.status$.pipe(
-    // A signal has set the exit code before.
-    filter(({ closing }) => closing && process.exitCode !== undefined),
-    take(1),
-  );
-  const hint = interrupted$.subscribe(() => {
-    screen.messages.line('rearguard run: interrupted: finishes the running tasks; a second signal stops at once');
-  });
+  const hint = screen.announceInterrupt(pool$);
   try {
     await lastValueFrom(pool$, { defaultValue: undefined }).finally(() => hint.unsubscribe());
     file?.finish?.();
