@@ -14,7 +14,7 @@ export default defineConfig({
         include: ['test/compat/browser/*.test.ts', 'test/compat/browser/engines/*.test.ts'],
       }),
       compatProject('package'),
-      sourceProject('nats', { include: ['test/nats/*.test.ts'], exclude: ['test/nats/chaos.test.ts'] }),
+      sourceProject('nats', { include: ['test/nats/*.test.ts'] }),
       compatProject('docs', { include: ['{test/compat/docs,docs/snippets}/**/*.test.ts'] }),
       compatProject('examples'),
       sourceProject('journal', { include: ['test/chaos/journal-crashes.test.ts'] }),

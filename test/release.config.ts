@@ -32,7 +32,7 @@ export default defineConfig({
         include: ['test/nats/{chaos,permissions,queue}.test.ts'],
         env: { NATS_SERVER_BIN: CACHED_NEWEST },
       }),
-      sourceProject('chaos', { include: ['test/chaos/*.test.ts', 'test/nats/chaos.test.ts'] }),
+      sourceProject('chaos', { include: ['test/chaos/*.test.ts'] }),
       fullSize('properties'),
       fullSize('isolated'),
     ],

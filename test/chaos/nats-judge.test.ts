@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { judgeQueue } from '../../bench/chaos/nats/judge.mjs';
+import { judgeOutcomes } from '../../bench/chaos/nats/judge.mjs';
 import { judgeProgress } from '../../bench/chaos/nats/judge-progress.mjs';
 import { ballastOf, outcomeOf } from '../../bench/chaos/nats/workload.mjs';
 
@@ -10,7 +10,16 @@ test.each([
   [['1 lost: 1/0'], '0 0/0,0 2/0'],
   [['1 wrong: 1/failed'], `${GOOD},0 1/failed`],
 ])('the judge finds %j in %s', (expected, results) => {
-  expect(judgeQueue({ tasks: 3, features: [] }, results.split(',')).complaints).toEqual(expected);
+  expect(judgeOutcomes({ tasks: 3, features: [] }, results.split(',')).complaints).toEqual(expected);
+});
+
+test.each([
+  [[], ['ordered'], `${GOOD},1 1/0,1 2/0`],
+  [['1 delivered twice to one caller: 1/0'], [], `${GOOD},0 1/0`],
+  [['1 out of order: 1/0'], ['ordered'], '0 0/0,0 2/0,0 1/0'],
+  [[], ['key'], '0 0/0,0 2/0,0 1/0'],
+])('for remote, it finds %j with %j in %s', (expected, features, results) => {
+  expect(judgeOutcomes({ mode: 'remote', tasks: 3, features }, results.split(',')).complaints).toEqual(expected);
 });
 
 test('a large value with two pieces in the wrong order is damaged', () => {

@@ -1,17 +1,26 @@
-// Does what a task of workload.mjs says, and records when each attempt begins.
+// Solves the tasks of workload.mjs, and logs the start of each attempt.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { exposeSolver } from '../../../dist/node/worker.js';
 import { now, write } from './log.mjs';
-import { VALUE_MS } from './workload.mjs';
+import { PERMANENT_FAILURE, TASK_MS } from './workload.mjs';
 
 let consumer;
 
-async function solve({ id, ballast, fails, failsOnce, hangsOnce }, { attempt, signal }) {
-  write(consumer.folder, 'attempts', `begin ${consumer.name} ${id} ${now()}`);
-  if (fails) throw new Error('for good');
-  await pause(VALUE_MS, undefined, { signal });
-  if (attempt === 1 && failsOnce) throw new Error('once');
-  if (attempt === 1 && hangsOnce) await pause(3_600_000, undefined, { signal });
+/** The next attempt may run in another process, so a file marks the first one. */
+function isFirstAttempt(id) {
+  if (existsSync(join(consumer.folder, `tried-${id}`))) return false;
+  write(consumer.folder, `tried-${id}`, '');
+  return true;
+}
+
+async function solve({ id, ballast, fails, failsOnce, hangsOnce }, { signal }) {
+  write(consumer.folder, 'attempts', `${consumer.name} ${id} ${now()}`);
+  if (fails) throw new Error(PERMANENT_FAILURE);
+  await pause(TASK_MS, undefined, { signal });
+  if (failsOnce && isFirstAttempt(id)) throw new Error('temporary failure');
+  if (hangsOnce && isFirstAttempt(id)) await pause(3_600_000, undefined, { signal });
   return { outcome: `${id}/0`, ballast };
 }
 

@@ -1,21 +1,34 @@
-// A consumer of the chaos run: a plain pool on the queue. It writes each result to a file before it is acknowledged.
-import { workerPool } from '../../../dist/node/index.js';
-import { openNatsQueue } from '../../../dist/node/nats.js';
+// A machine that solves tasks until it is killed.
+import { lastValueFrom } from 'rxjs';
+import { openPool, workerPool } from '../../../dist/node/index.js';
+import { openNatsQueue, serve } from '../../../dist/node/nats.js';
 import { now, write } from './log.mjs';
-import { optionsOf, outcomeOf, queueOptionsOf, SLOTS } from './workload.mjs';
+import { addressOf, outcomeOf, queueOptionsOf, retryOf } from './workload.mjs';
 
 const settings = JSON.parse(process.argv[2]);
-const { folder, name, life } = settings;
+const { mode, features, folder, name, ackWait } = settings;
+const worker = new URL('./chaos.worker.mjs', import.meta.url);
+const poolOptions = { size: 1, concurrency: 4, setupData: { folder, name } };
+const timeout = features.includes('timeout') ? 1_000 : undefined;
 
-const end = (failed) => process.send({ failed }, () => process.exit(1));
+const MODES = {
+  queue: () =>
+    lastValueFrom(
+      workerPool({
+        ...openNatsQueue(queueOptionsOf(settings)).consume(),
+        ...poolOptions,
+        worker,
+        timeout,
+        retry: retryOf(settings),
+        processResult: (result) => write(folder, 'results', `${name} ${outcomeOf(result, settings)} ${now()}`),
+      }),
+    ),
+  remote: () => serve(openPool(worker, poolOptions), { ...addressOf(settings), ackWait, timeout }).closed,
+};
 
-workerPool({
-  ...openNatsQueue(queueOptionsOf(settings)).consume(),
-  ...optionsOf(settings),
-  worker: new URL('./chaos.worker.mjs', import.meta.url),
-  size: 2,
-  concurrency: SLOTS / 2,
-  setupData: { folder, name },
-  processResult: (value) => write(folder, 'results', `${life} ${outcomeOf(value, settings)} ${now()}`),
-}).subscribe({ error: (error) => end(`${error.stack}`), complete: () => end('no more tasks') });
 process.send('ready');
+const failed = await MODES[mode]().then(
+  () => 'no more tasks',
+  (error) => error.stack,
+);
+process.send({ failed }, () => process.exit(1));

@@ -5,7 +5,7 @@ export const LIMIT_MS = 15_000;
 /**
  * The longest time without an outcome, and the last fault before it. The clock starts anew at each outcome, and at
  * the start of each fault. It stands still during a fault that `blocks`: one that leaves no majority of the servers,
- * no consumer, or no publisher.
+ * no consumer, or no caller.
  *
  * @param {{ what: string, from: number, to: number, blocks: boolean }[]} faults - in their order; they do not overlap
  * @param {number[]} outcomes - when each was taken

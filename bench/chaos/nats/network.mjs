@@ -9,6 +9,17 @@ const NEEDS =
 const NOBODY = '02:00:00:00:00:ff';
 const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
 
+/** Machines that share the loopback interface. They need no privileges, but cannot be partitioned. */
+export function loopback(names) {
+  const address = '127.0.0.1';
+  const ask = (port, path) =>
+    fetch(`http://${address}:${port}${path}`)
+      .then((response) => response.json())
+      .catch(() => ({}));
+  const machines = Object.fromEntries(names.map((name) => [name, { name, address, prefix: [], ask }]));
+  return { machines, close: () => undefined };
+}
+
 /** Returns a machine for each name. `prefix` is what to put before a command to run it there. */
 export async function openNetwork(names) {
   const holders = [];

@@ -1,36 +1,33 @@
 // Plans from a seed what runs on which servers, and what goes wrong.
 import { LIMIT_MS } from './judge-progress.mjs';
 
-export const FAULTS = [
-  'kill-consumer',
-  'kill-publisher',
-  'kill-server',
-  'kill-all',
-  'cut-consumer',
-  'cut-publisher',
-  'cut-server',
-  'split-server',
-];
+export const MODES = ['queue', 'remote'];
+export const KILLS = ['kill-consumer', 'kill-caller', 'kill-server', 'kill-all'];
+export const PARTITIONS = ['cut-consumer', 'cut-caller', 'cut-server', 'split-server'];
 
 /** Work that waits for the end of such a fault is too late. */
 const LONG_MS = LIMIT_MS + 3_000;
 
-const FEATURES = [['retry'], ['retry', 'large'], ['retry', 'timeout'], [], ['retry', 'timeout']];
+const FEATURES = {
+  queue: [['retry'], ['retry', 'large'], ['retry', 'timeout'], [], ['retry', 'timeout']],
+  remote: [['retry', 'ordered'], ['retry', 'large'], ['retry', 'timeout'], [], ['retry', 'key']],
+};
 
 /** Odd seeds use one server, and even seeds a cluster of three. */
-export const settingsOf = (seed) => ({
+export const settingsOf = (mode, seed) => ({
+  mode,
   seed,
   servers: seed % 2 === 1 ? 1 : 3,
-  features: FEATURES[(seed - 1) % FEATURES.length],
+  features: FEATURES[mode][(seed - 1) % FEATURES[mode].length],
 });
 
 /**
  * Each of `kinds` once, in a random order. One fault is long, and in a cluster so are the partitions of a server.
  * `share`, from 0 to 1, chooses the victim. A fault that `isHasty` strikes while the run still recovers from the last one.
  */
-export function planOf({ seed, servers }, kinds = FAULTS) {
+export function planOf({ seed, servers }, kinds = KILLS) {
   const random = seeded(seed);
-  const long = ['cut-consumer', 'cut-publisher', servers > 1 ? 'kill-server' : 'cut-server'][seed % 3];
+  const long = ['cut-consumer', 'cut-caller', servers > 1 ? 'kill-server' : 'cut-server'][seed % 3];
   return kinds
     .filter((kind) => kind !== 'split-server' || servers > 1)
     .map((kind) => ({ kind, place: random() }))
@@ -39,7 +36,7 @@ export function planOf({ seed, servers }, kinds = FAULTS) {
       const isCut = !kind.startsWith('kill');
       const isLong = kind === long || (isCut && kind.endsWith('server') && servers > 1);
       const forMs = isLong ? LONG_MS : isCut ? 1_000 + 7_000 * random() : 100 + 600 * random();
-      return { kind, forMs, isLong, share: random(), afterMs: 1_500 * random(), isHasty: !isCut && random() < 1 / 3 };
+      return { kind, forMs, share: random(), afterMs: 1_500 * random(), isHasty: !isCut && random() < 1 / 3 };
     });
 }
 

@@ -4,8 +4,22 @@ import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { mortally, tie } from '../../../test/support/nats/nats-server.mjs';
 
+/** A program on a machine. Each `start` adds an entry to `processes`. */
+export function restartable(file, machine, getSettings) {
+  const processes = [];
+  return {
+    machine,
+    processes,
+    start() {
+      processes.push(startProcess(file, machine, { ...getSettings(), name: `${machine.name}-${processes.length}` }));
+      return processes.at(-1).ready;
+    },
+    kill: () => processes.at(-1)?.kill(),
+  };
+}
+
 /** A process sends `'ready'`, and `{ complete }` or `{ failed }` before it ends by itself: that is what it has `said`. */
-export function startProcess(file, machine, settings) {
+function startProcess(file, machine, settings) {
   const { name, folder } = settings;
   const [execPath, ...execArgv] = [...machine.prefix, ...mortally(), process.execPath];
   const output = openSync(join(folder, `${name}.log`), 'a');
@@ -16,7 +30,7 @@ export function startProcess(file, machine, settings) {
   });
   closeSync(output);
   tie(child);
-  const self = { ...settings, machine, isKilled: false, said: undefined, ended: undefined };
+  const self = { name, isKilled: false, said: undefined, ended: undefined };
   const gone = new Promise((resolve) =>
     child.once('close', (code, signal) => {
       self.ended = signal ?? `code ${code}`;

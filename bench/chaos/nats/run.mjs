@@ -1,73 +1,89 @@
-// Runs one seed: starts servers, a publisher and consumers on machines of their own, strikes as planned, and judges.
+// Runs one seed: starts the servers, a caller and two consumers, injects the planned faults, and checks the logs.
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { judgeQueue } from './judge.mjs';
+import { judgeOutcomes } from './judge.mjs';
 import { judgeProgress } from './judge-progress.mjs';
-import { follow, now, write } from './log.mjs';
-import { openNetwork } from './network.mjs';
-import { startProcess } from './processes.mjs';
+import { now, read, write } from './log.mjs';
+import { loopback, openNetwork } from './network.mjs';
+import { PARTITIONS } from './plan.mjs';
+import { restartable } from './processes.mjs';
 import { startServers } from './servers.mjs';
 
-const KEPT = fileURLToPath(new URL('../../../build/chaos-nats', import.meta.url));
+const FAILURE_LOGS = fileURLToPath(new URL('../../../build/chaos-nats', import.meta.url));
 const CONSUMERS = ['consumer-a', 'consumer-b'];
-/** So long is a recovery or the end waited for. It is well above the limit, to show by how much that was missed. */
+/** This is well above the limit for a recovery, to show by how much that was missed. */
 const WAIT_TIMEOUT_MS = 45_000;
 
 /**
- * `settings` are those of `settingsOf`, and `plan` is that of `planOf`. `tell` hears of each fault.
- * `complaints` is empty if every promise was kept. Otherwise `logs` is the folder that has what all processes wrote.
+ * `settings` come from `settingsOf`, and `plan` from `planOf`. `complaints` is empty if every guarantee held.
+ * Otherwise `logs` is the folder with the logs of all processes.
  */
-export async function runSeed(settings, plan, tell = (_what) => undefined) {
+export async function runSeed(settings, plan) {
   const startedAt = now();
   const serverNames = Array.from({ length: settings.servers }, (_, at) => `server-${at}`);
-  const { machines, close } = await openNetwork([...serverNames, ...CONSUMERS, 'publisher']);
+  const open = plan.some(({ kind }) => PARTITIONS.includes(kind)) ? openNetwork : loopback;
+  const { machines, close } = await open([...serverNames, ...CONSUMERS, 'caller']);
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-chaos-'));
-  let world;
+  let fleet;
   try {
     const servers = await startServers(serverNames.map((name) => machines[name]));
-    world = new World({ ...settings, folder, url: servers.url }, machines, servers);
-    const verdict = await world.play(plan, tell);
-    const logs = verdict.complaints.length > 0 ? keep(folder, servers, settings) : undefined;
+    fleet = new Fleet({ ...settings, folder, url: servers.url }, machines, servers);
+    const verdict = await fleet.play(plan);
+    const logs = verdict.complaints.length > 0 ? keepLogs(folder, servers, settings) : undefined;
     return { ...verdict, logs, seconds: (now() - startedAt) / 1_000 };
   } finally {
-    await world?.close();
+    await fleet?.close();
     await close();
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function keep(folder, servers, { seed }) {
-  for (const [at, { log }] of servers.nodes.entries()) write(folder, `server-${at}.log`, log.join('\n'));
-  const kept = join(KEPT, `seed-${seed}-${process.pid}`);
+function keepLogs(folder, servers, { mode, seed }) {
+  for (const { machine, log } of servers.nodes) write(folder, `${machine.name}.log`, log.join('\n'));
+  const kept = join(FAILURE_LOGS, `${mode}-${seed}-${process.pid}`);
   cpSync(folder, kept, { recursive: true });
   return kept;
 }
 
-class World {
-  /** All that were ever started. */
-  processes = [];
-  consumers = [];
-  publisher;
+/** Each function starts a fault, and returns the function that ends it. */
+const INJECTORS = {
+  async kill(victims) {
+    await Promise.all(victims.map((victim) => victim.kill()));
+    return async () => {
+      for (const victim of victims) await victim.start();
+    };
+  },
+  async cut([{ machine }]) {
+    await machine.cut();
+    return machine.heal;
+  },
+  split: ([server], servers) => servers.split(server),
+};
+
+class Fleet {
   faults = [];
-  files = new Map();
 
   constructor(settings, machines, servers) {
     this.settings = settings;
-    this.machines = machines;
     this.servers = servers;
+    this.consumers = CONSUMERS.map((name) => restartable('consumer.mjs', machines[name], () => settings));
+    this.caller = restartable('caller.mjs', machines.caller, () => ({
+      ...settings,
+      submitted: this.count('submitted'),
+    }));
+    this.clients = [...this.consumers, this.caller];
   }
 
-  async play(plan, tell) {
-    await Promise.all([...CONSUMERS.map((_, at) => this.startConsumer(at)), this.startPublisher()]);
+  async play(plan) {
+    await Promise.all(this.clients.map((client) => client.start()));
     let idle = await this.recover();
     for (const [at, fault] of plan.entries()) {
       if (idle.length > 0 || this.hasFailed()) break;
       await pause(fault.afterMs);
-      tell(`fault ${at + 1} of ${plan.length}, ${fault.kind}`);
-      await this.strike(fault);
+      await this.inject(fault);
       if (!plan[at + 1]?.isHasty) idle = await this.recover();
     }
     const until = now();
@@ -75,133 +91,76 @@ class World {
     return this.judge(until, idle);
   }
 
-  async strike({ kind, forMs, share }) {
-    const [how, whom] = kind.split('-');
-    const { servers, publisher } = this;
-    const hasMajority = whom === 'server' && servers.nodes.length > 1 && (await servers.becomesWhole());
-    const consumer = Math.floor(share * CONSUMERS.length);
-    const client = [publisher, ...this.consumers][Math.floor(share * (CONSUMERS.length + 1))];
-    const server =
-      whom === 'server' ? await (how === 'split' ? servers.serving(client.machine) : servers.leader(share)) : 0;
-    const name = {
-      consumer: this.consumers[consumer].name,
-      publisher: publisher.name,
-      server: `server-${server}`,
-      all: 'all',
-    }[whom];
-    const fault = {
-      what: `${how} ${name} for ${(forMs / 1_000).toFixed(1)} s`,
-      blocks: !(whom === 'consumer' || hasMajority),
-      from: now(),
-    };
-    this.write('faults', `${new Date().toISOString()} ${fault.from} ${fault.what}${fault.blocks ? ', blocks' : ''}`);
-    if (how === 'split') {
-      const heal = await servers.split(server);
-      await pause(forMs);
-      await heal();
-    } else if (how === 'cut') {
-      const machine =
-        { consumer: this.consumers[consumer].machine, publisher: publisher.machine }[whom] ?? this.machines[name];
-      await machine.cut();
-      await pause(forMs);
-      await machine.heal();
-    } else {
-      const those = (which, one, all) => (whom === 'all' ? all : whom === which ? [one] : []);
-      const nodes = those('server', servers.nodes[server], servers.nodes);
-      const consumers = those('consumer', consumer, [...CONSUMERS.keys()]);
-      const publishers = those('publisher', publisher, [publisher]);
-      await Promise.all(
-        [...nodes, ...publishers, ...consumers.map((at) => this.consumers[at])].map((victim) => victim.kill()),
-      );
-      await pause(forMs);
-      for (const node of nodes) await node.start();
-      await Promise.all([
-        ...consumers.map((at) => this.startConsumer(at)),
-        ...publishers.map(() => this.startPublisher()),
-      ]);
-    }
-    this.faults.push({ ...fault, to: now() });
+  async inject({ kind, forMs, share }) {
+    const [action, target] = kind.split('-');
+    const keepsMajority = target === 'server' && this.servers.nodes.length > 1 && (await this.servers.becomesWhole());
+    const victims = await this.victims(action, target, share);
+    const what = `${action} ${target === 'all' ? 'all' : victims[0].machine.name} for ${(forMs / 1_000).toFixed(1)} s`;
+    const from = now();
+    write(this.settings.folder, 'faults', `${new Date().toISOString()} ${from} ${what}`);
+    const repair = await INJECTORS[action](victims, this.servers);
+    await pause(forMs);
+    await repair();
+    this.faults.push({ what, from, to: now(), blocks: target !== 'consumer' && !keepsMajority });
   }
 
-  /** Waits until each consumer and the publisher have worked, and outcomes come. Returns the names of those that do not. */
+  async victims(action, target, share) {
+    const pick = (list) => list[Math.floor(share * list.length)];
+    if (target === 'all') return [...this.servers.nodes, ...this.clients];
+    if (target === 'caller') return [this.caller];
+    if (target === 'consumer') return [pick(this.consumers)];
+    return [await (action === 'split' ? this.servers.serving(pick(this.clients).machine) : this.servers.leader(share))];
+  }
+
+  /** Waits until the caller and each consumer make progress. Returns the names of those that do not. */
   async recover() {
-    // What was under way when the fault struck shows nothing.
-    await pause(1_000);
-    const counted = (file) => {
-      const { length } = this.lines(file);
-      return () => this.lines(file).slice(length);
-    };
-    const attempts = counted('attempts');
-    const [made, results] = [counted('made'), counted('results')];
-    const idle = () => [
-      ...this.consumers.filter(({ name }) => !attempts().some((line) => line.startsWith(`begin ${name} `))),
-      ...(made().length && results().length ? [] : [this.publisher]),
-    ];
-    await this.until(() => idle().length === 0);
-    return idle().map(({ name }) => name);
+    // Work that was in flight at the time of the fault proves nothing.
+    await pause(500);
+    const [attempts, submitted, results] = ['attempts', 'submitted', 'results'].map((log) => this.count(log));
+    const hasWorked = (client) =>
+      client === this.caller
+        ? this.count('submitted') > submitted && this.count('results') > results
+        : this.read('attempts').findLastIndex((line) => line.startsWith(client.machine.name)) >= attempts;
+    await this.waitUntil(() => this.clients.every(hasWorked));
+    return this.clients.filter((client) => !hasWorked(client)).map(({ machine }) => machine.name);
   }
 
-  /** Lets the publisher come to its end. */
   async finish() {
-    this.publisher.mustEnd = 'complete';
-    this.write('calm', '');
-    await this.until(() => this.processes.every(({ mustEnd, ended }) => !mustEnd || ended));
+    const caller = this.caller.processes.at(-1);
+    caller.mustEnd = 'complete';
+    write(this.settings.folder, 'finish', '');
+    await this.waitUntil(() => caller.ended);
   }
 
   judge(until, idle) {
     const { settings, faults, processes } = this;
-    const outcomes = this.lines('results').map((line) => Number(line.split(' ')[2]));
-    const { gap, complaints } = judgeProgress({ faults, outcomes, until, processes, idle }, settings.limitMs);
-    const verdict = judgeQueue({ ...settings, tasks: this.taskCount() }, this.lines('results'));
-    return {
-      struck: faults.length,
-      tasks: this.taskCount(),
-      again: verdict.again,
-      gap,
-      complaints: [...complaints, ...verdict.complaints],
-    };
+    const tasks = this.count('submitted');
+    const results = this.read('results');
+    const outcomes = results.map((line) => Number(line.split(' ')[2]));
+    const { gap, complaints: stalls } = judgeProgress({ faults, outcomes, until, processes, idle }, settings.limitMs);
+    const { repeated, complaints } = judgeOutcomes({ ...settings, tasks }, results);
+    return { struck: faults.length, tasks, repeated, gap, complaints: [...stalls, ...complaints] };
   }
 
-  startConsumer(at) {
-    this.consumers[at] = this.start('consumer', this.machines[CONSUMERS[at]]);
-    return this.consumers[at].ready;
-  }
-
-  startPublisher() {
-    this.publisher = this.start('publisher', this.machines.publisher, { from: this.taskCount() });
-    return this.publisher.ready;
-  }
-
-  start(role, machine, more = {}) {
-    const life = this.processes.length;
-    const name = `${role}-${life}`;
-    this.processes.push(startProcess(`${role}.mjs`, machine, { ...this.settings, ...more, life, name }));
-    return this.processes.at(-1);
-  }
-
-  taskCount() {
-    return this.lines('made').reduce((count, n) => Math.max(count, Number(n) + 1), 0);
+  get processes() {
+    return this.clients.flatMap((client) => client.processes);
   }
 
   hasFailed() {
     return this.processes.some(({ ended, isKilled, mustEnd }) => ended && !isKilled && !mustEnd);
   }
 
-  async until(isReached) {
-    for (const end = now() + WAIT_TIMEOUT_MS; now() < end && !isReached() && !this.hasFailed(); ) await pause(200);
+  async waitUntil(isReached) {
+    const deadline = now() + WAIT_TIMEOUT_MS;
+    while (now() < deadline && !isReached() && !this.hasFailed()) await pause(200);
   }
 
-  lines = (name) => {
-    if (!this.files.has(name)) this.files.set(name, follow(this.settings.folder, name));
-    return this.files.get(name)();
-  };
+  read = (log) => read(this.settings.folder, log);
 
-  write(name, line) {
-    write(this.settings.folder, name, line);
-  }
+  count = (log) => this.read(log).length;
 
   async close() {
-    await Promise.all(this.processes.map((one) => one.kill()));
+    await Promise.all(this.clients.map((client) => client.kill()));
     await this.servers.close();
   }
 }

@@ -1,15 +1,15 @@
 // One nats-server, or a cluster, with each server on a machine of its own.
 import { setTimeout as pause } from 'node:timers/promises';
-import { startNatsServer } from '../../../test/support/nats/nats-server.mjs';
+import { freePorts, startNatsServer } from '../../../test/support/nats/nats-server.mjs';
 
-const MONITOR = 8222;
 const JOIN_MS = 20_000;
 
 export async function startServers(machines, starts = 4) {
-  const routes = machines.map(({ address }) => `"nats://${address}:6222"`).join(', ');
+  const routePorts = await freePorts(machines.length);
+  const routes = machines.map(({ address }, at) => `"nats://${address}:${routePorts[at]}"`).join(', ');
   const nodes = [];
   const close = () => Promise.all(nodes.map((node) => node.close()));
-  const askAll = (path) => Promise.all(machines.map((machine) => machine.ask(MONITOR, path)));
+  const askAll = (path) => Promise.all(nodes.map(({ machine, monitorPort }) => machine.ask(monitorPort, path)));
   const streams = async () =>
     (await askAll('/jsz?accounts=true&streams=true')).map(({ account_details: accounts = [] }) =>
       accounts.flatMap(({ stream_detail: own = [] }) => own),
@@ -31,10 +31,11 @@ export async function startServers(machines, starts = 4) {
 
   try {
     // Of servers that start at once, nats-server 2.10.27 may leave one out for good.
-    for (const { name, address: host, prefix } of machines) {
-      const cluster = `cluster { name: chaos, listen: "${host}:6222", routes: [${routes}] }`;
+    for (const [at, machine] of machines.entries()) {
+      const { name, address: host, prefix } = machine;
+      const cluster = `cluster { name: chaos, listen: "${host}:${routePorts[at]}", routes: [${routes}] }`;
       const config = `server_name: ${name}\n${machines.length > 1 ? cluster : ''}`;
-      nodes.push(await startNatsServer({ host, prefix, port: 4222, monitorPort: MONITOR, config }));
+      nodes.push(Object.assign(await startNatsServer({ host, prefix, config }), { machine }));
     }
     if (!(await becomesWhole())) {
       if (starts === 1) throw new Error(`the cluster has not formed within ${JOIN_MS / 1_000} s`);
@@ -50,24 +51,21 @@ export async function startServers(machines, starts = 4) {
     nodes,
     url: nodes.map(({ url }) => url).join(','),
     becomesWhole,
-    /** The index of the server that leads one of the streams. `share`, from 0 to 1, chooses the stream. */
+    /** The server that leads one of the streams. `share`, from 0 to 1, chooses the stream. */
     async leader(share) {
       const leaders = (await streams()).flatMap((own, at) =>
-        own.filter(({ cluster }) => cluster?.leader === machines[at].name).map(() => at),
+        own.filter(({ cluster }) => cluster?.leader === machines[at].name).map(() => nodes[at]),
       );
-      return leaders[Math.floor(share * leaders.length)] ?? 0;
+      return leaders[Math.floor(share * leaders.length)] ?? nodes[0];
     },
-    /** The index of the server to which a process on this machine is connected. */
+    /** The server to which a process on this machine is connected. */
     async serving({ address }) {
       const lists = await askAll('/connz');
-      return Math.max(
-        0,
-        lists.findIndex(({ connections }) => connections?.some(({ ip }) => ip === address)),
-      );
+      return nodes.find((_, at) => lists[at].connections?.some(({ ip }) => ip === address)) ?? nodes[0];
     },
     /** Cuts a server off from the others, but not from its clients. Returns what heals that. */
-    async split(at) {
-      const [one, others] = [machines[at], machines.toSpliced(at, 1)];
+    async split({ machine: one }) {
+      const others = machines.filter((machine) => machine !== one);
       const all = (how) => Promise.all([one[how](others), ...others.map((other) => other[how]([one]))]);
       await all('drop');
       return () => all('pass');
