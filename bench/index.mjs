@@ -2,6 +2,7 @@
 const BENCHES = {
   browser: async () => (await import('./browser/index.mjs')).browser,
   calls: async () => (await import('./calls/index.mjs')).calls,
+  distributed: async () => (await import('./distributed/index.mjs')).distributed,
   faults: async () => (await import('./faults/index.mjs')).faults,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
   journal: async () => (await import('./journal/index.mjs')).journal,

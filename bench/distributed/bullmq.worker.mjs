@@ -1,0 +1,3 @@
+import solve from './sleep.worker.mjs';
+
+export default async (job) => solve(job.data.ms);

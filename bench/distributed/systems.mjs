@@ -1,0 +1,78 @@
+// `consume` runs in each consumer process. `connect` runs in the caller, and its `solve` resolves when all tasks are done.
+import { setTimeout as pause } from 'node:timers/promises';
+import { count, lastValueFrom } from 'rxjs';
+import { openPool, pullFrom, solveWith } from '../../dist/node/index.js';
+import { openNatsQueue, remote, serve } from '../../dist/node/nats.js';
+import { startNatsServer } from '../../test/support/nats/nats-server.mjs';
+import { startRedis } from '../../test/support/redis-server.mjs';
+
+const name = 'bench';
+const POLL_MS = 20;
+const BULK_SIZE = 1_000;
+
+async function startPool(size) {
+  const pool = openPool(new URL('./sleep.worker.mjs', import.meta.url), { size });
+  await pool.ready;
+  return pool;
+}
+
+const natsAt = (port) => ({ connection: `nats://127.0.0.1:${port}`, name });
+const redisAt = (port) => ({ connection: { host: '127.0.0.1', port } });
+
+export const SYSTEMS = {
+  remote: {
+    startServer: startNatsServer,
+    consume: async (port, size) => serve(await startPool(size), natsAt(port)).ready,
+    connect: (port, concurrency) => ({
+      async solve(tasks) {
+        const results = await lastValueFrom(
+          pullFrom(tasks).pipe(solveWith(remote(natsAt(port)), { concurrency }), count()),
+        );
+        if (results !== tasks.length) throw new Error(`${tasks.length} tasks had ${results} results`);
+      },
+      close: () => undefined,
+    }),
+  },
+
+  queue: {
+    startServer: startNatsServer,
+    async consume(port, size) {
+      const pool = await startPool(size);
+      const { scheduler, ...hooks } = openNatsQueue(natsAt(port)).consume();
+      pool.solve(scheduler, hooks).subscribe();
+    },
+    connect(port) {
+      const queue = openNatsQueue(natsAt(port));
+      return {
+        async solve(tasks) {
+          await queue.addAll(tasks);
+          while (await queue.counts().then(({ waiting, held }) => waiting + held > 0)) await pause(POLL_MS);
+          if ((await queue.counts()).dead > 0) throw new Error('tasks have failed');
+        },
+        close: () => queue.close(),
+      };
+    },
+  },
+
+  bullmq: {
+    startServer: startRedis,
+    async consume(port, size) {
+      const { Worker } = await import('bullmq');
+      const options = { ...redisAt(port), concurrency: size, useWorkerThreads: true };
+      await new Worker(name, new URL('./bullmq.worker.mjs', import.meta.url), options).waitUntilReady();
+    },
+    async connect(port) {
+      const { Queue } = await import('bullmq');
+      const queue = new Queue(name, { ...redisAt(port), defaultJobOptions: { removeOnComplete: true } });
+      return {
+        async solve(tasks) {
+          for (let at = 0; at < tasks.length; at += BULK_SIZE)
+            await queue.addBulk(tasks.slice(at, at + BULK_SIZE).map((ms) => ({ name, data: { ms } })));
+          while ((await queue.getJobCountByTypes('waiting', 'active')) > 0) await pause(POLL_MS);
+          if ((await queue.getFailedCount()) > 0) throw new Error('jobs have failed');
+        },
+        close: () => queue.close(),
+      };
+    },
+  },
+};
