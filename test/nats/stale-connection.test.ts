@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { dial } from '../../src/addons/nats/connect.js';
 import { natsServer } from '../support/nats/server.js';
@@ -19,4 +22,24 @@ test('a connection leaves a silent server, although its socket is full', async (
   }
   server().child?.kill('SIGCONT');
   expect(seen).toEqual(['staleConnection', 'disconnect']);
+});
+
+test('attempts to connect and to reconnect that time out leave no socket open', async () => {
+  const closed: Promise<unknown>[] = [];
+  const proxy = createServer((socket) => {
+    const attempt = closed.push(new Promise((resolve) => socket.on('close', resolve)));
+    // Every other attempt gets no greeting.
+    if (attempt % 2 === 0) pipeline(socket, createConnection(server().port, '127.0.0.1'), socket, () => undefined);
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void proxy.close());
+  await once(proxy, 'listening');
+
+  const { port } = proxy.address() as AddressInfo;
+  const nc = await dial({ port, timeout: 200 }, 'test', new AbortController().signal);
+  const events = nc.status();
+  await nc.reconnect();
+  for await (const { type } of events) if (type === 'reconnect') break;
+  await nc.flush();
+  await nc.close();
+  expect((await Promise.all(closed)).length).toBeGreaterThanOrEqual(4);
 });

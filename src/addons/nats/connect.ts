@@ -1,12 +1,11 @@
-import type { Socket } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
-import { connect } from '#nats-client';
 import { warn } from '#platform';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { asGiven } from '../../base/interop/pollution.js';
 import { ConnectionError } from './errors.js';
+import { connectWithoutLeaks } from './sockets.js';
 
 const CONNECT_TIMEOUT_MS = 30_000;
 const RETRY_MS = 100;
@@ -58,7 +57,7 @@ export async function dial(
   try {
     for (;;) {
       try {
-        const nc = await connect({
+        const nc = await connectWithoutLeaks({
           name,
           ...DEFAULTS,
           ...loginIn(options),
@@ -69,7 +68,6 @@ export async function dial(
           waitOnFirstConnect: false,
         });
         void nc.closed().then(warnOfOutages(nc));
-        void dropWhenStale(nc);
         return nc;
       } catch (cause) {
         const advice = adviceFor(cause);
@@ -81,15 +79,6 @@ export async function dial(
   } finally {
     clearTimeout(notice);
   }
-}
-
-/**
- * The client 3.4 leaves a server that answers no pings only when its socket has taken all that was written. Behind a
- * partition it never does, so the socket is destroyed here.
- */
-async function dropWhenStale(nc: NatsConnection): Promise<void> {
-  const { protocol } = nc as { protocol?: { transport?: { socket?: Socket } } };
-  for await (const { type } of nc.status()) if (type === 'staleConnection') protocol?.transport?.socket?.destroy();
 }
 
 /** Reconnects to the next server of a cluster. On its own, version 3.4 of the client would first try the same one. */
