@@ -1,7 +1,7 @@
 // Hashes files and prints the measurements: `child.mjs <load> <none|journal> <scale>`.
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { workerPool } from '../../dist/node/index.js';
 import { report, startClocks } from '../support/measurement.mjs';
 import { LOADS } from './loads.mjs';
@@ -9,7 +9,8 @@ import { LOADS } from './loads.mjs';
 const [loadName, contestant, scale] = process.argv.slice(2);
 const { folder, passes } = LOADS.find(({ name }) => name === loadName);
 const paths = readdirSync(folder, { recursive: true, withFileTypes: true })
-  .filter((entry) => entry.isFile())
+  // Hidden directories hold the caches of tools, which may change between two measurements.
+  .filter((entry) => entry.isFile() && !entry.parentPath.startsWith(`${folder}${sep}.`))
   .map((entry) => join(entry.parentPath, entry.name));
 const scheduler = Array.from({ length: paths.length * passes * Number(scale) }, (_, index) => ({
   pass: Math.floor(index / paths.length),
