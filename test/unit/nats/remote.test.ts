@@ -5,10 +5,17 @@ import type { TaskContext } from 'rearguard/worker';
 import { lastValueFrom, of, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { warnings } from '../../support/warnings.js';
-import { type MemoryBroker, server } from './memory-broker.js';
+import { emptyServer, MemoryClient, server } from './memory-nats.js';
 
-vi.mock('../../../src/addons/nats/remote/broker.js', async () => ({
-  Broker: (await import('./memory-broker.js')).MemoryBroker,
+vi.mock('../../../src/addons/nats/fetch-loop.js', async (original) => ({
+  ...(await original()),
+  FetchLoop: (await import('./memory-nats.js')).MemoryFetchLoop,
+}));
+vi.mock('../../../src/addons/nats/connect.js', () => ({ dial: async () => new MemoryClient() }));
+vi.mock('#nats-obj', async () => ({ Objm: (await import('./memory-nats.js')).MemoryObjm }));
+vi.mock('#nats-jetstream', () => ({
+  jetstream: ({ js }: MemoryClient) => js,
+  jetstreamManager: async ({ jsm }: MemoryClient) => jsm,
 }));
 
 const WHERE = { connection: 'memory', name: 'jobs' };
@@ -16,7 +23,7 @@ const worker = remote<(task: number) => number>(WHERE);
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const delayed = (ms: number, value: number) => new Promise<number>((resolve) => setTimeout(resolve, ms, value));
-const newestClient = () => server.clients.at(-1) as MemoryBroker;
+const newestClient = () => server.clients.at(-1) as MemoryClient;
 const fail = (): never => {
   throw new Error('broken');
 };
@@ -25,7 +32,7 @@ let warned: ReturnType<typeof warnings>;
 beforeEach(() => {
   vi.useFakeTimers();
   warned = warnings();
-  Object.assign(server, { chunks: new Set(), clients: [], losesAcks: false });
+  Object.assign(server, emptyServer());
 });
 afterEach(() => void vi.useRealTimers());
 
@@ -206,6 +213,32 @@ describe('shutdown', () => {
     expect(await settled(results)).toEqual(numbers(5));
     expect(solve).toHaveBeenCalledTimes(runs);
   });
+});
+
+it('deletes the objects of large tasks and results', async () => {
+  const stored = vi.spyOn(server.objects, 'set');
+  machine((task) => task);
+  const task = 'x'.repeat(100_000);
+  expect(await settled(openPool(remote(WHERE)).run(task))).toBe(task);
+  await pass(10);
+  expect([stored.mock.calls.length, server.objects.size]).toEqual([2, 0]);
+});
+
+it('warns of a message that it cannot read, and goes on', async () => {
+  await machine((n) => n).serving.ready;
+  void new MemoryClient().publish('rearguard.remote.jobs.machines', Buffer.from('garbage'));
+  expect(await settled(solveAll(1))).toEqual([0]);
+  expect(String(warned)).toContain('ignores a message that it cannot read');
+});
+
+it('fails both ends if the server has no JetStream', async () => {
+  const { serving, client } = machine((n) => n);
+  const results = solveAll(1);
+  client.info.jetstream = newestClient().info.jetstream = false;
+  expect(await settled(Promise.allSettled([serving.ready, results]))).toMatchObject([
+    { reason: { name: 'ConnectionError' } },
+    { reason: { name: 'SpawnError', cause: { name: 'ConnectionError' } } },
+  ]);
 });
 
 it('rejects unsupported options by name', async () => {
