@@ -196,6 +196,15 @@ export class Dispatcher {
     });
   }
 
+  /** Like `cancelCalls`, but only for tasks that wait in the queue for their first attempt. */
+  cancelQueuedCalls(id: StreamId, indices: readonly number[], reason: unknown): void {
+    this.update(id, (stream) => {
+      const tasks = indices.flatMap((index) => [...(stream.cancellable?.get(index) ?? [])]);
+      const removed = tasks.filter((task) => task.attempts === 0 && stream.queue.remove(task));
+      settleCancelled(this.state, stream, removed, reason);
+    });
+  }
+
   /** Cancels the tasks that wait for a worker, unless the pool is paused. The stream stays open. */
   cancelQueued(id: StreamId, reason: unknown): void {
     this.update(id, (stream) => this.isPaused || settleCancelled(this.state, stream, stream.queue.clear(), reason));

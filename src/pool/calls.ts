@@ -1,6 +1,6 @@
 // `pool.run()`: single tasks with a promise each. This is a hot path, so a call involves no Observable.
 
-import { type Observable, type SchedulerLike, startWith, takeWhile, tap } from 'rxjs';
+import { interval, type Observable, type SchedulerLike, type Subscription, startWith, takeWhile, tap } from 'rxjs';
 import { discard } from '#codec';
 import { DEVELOPMENT } from '#development';
 import { captureContext } from '#platform';
@@ -29,6 +29,7 @@ const DEFAULT_STREAM: StreamId = 0;
 const DEFAULT_MAX_ATTEMPTS = 3;
 /** Cancelled calls are rejected in chunks of this size, so that their handlers do not block the event loop. */
 const REJECTIONS_PER_TURN = 2000;
+const QUEUE_CHECK_MS = 25;
 
 interface Call extends Caller {
   readonly options: CheckedTaskOptions;
@@ -177,6 +178,9 @@ class CallStream implements StreamHandlers {
   /** Calls that share a signal are cancelled together. Otherwise, cancelling one could start the next. */
   private readonly bySignal = new Map<AbortSignal, { readonly indices: Set<number>; removeListener(): void }>();
   private readonly reuse: ReuseWatch | undefined;
+  /** When the `queueTimeout` of each call that has one expires. */
+  private readonly deadlines = new Map<number, number>();
+  private deadlineChecks: Subscription | undefined;
   private readonly pool: CallPool;
   private readonly owner: Calls;
 
@@ -212,6 +216,8 @@ class CallStream implements StreamHandlers {
     this.calls.set(index, call);
     this.owner.pending++;
     if (signal) this.cancelOnAbort(signal, index);
+    const { queueTimeout } = call.options;
+    if (queueTimeout) this.limitWait(index, queueTimeout);
     observers.called(this.id, index);
     dispatcher.call(this.id, value, {
       marks: key !== NO_KEY || priority !== 0 ? { key, priority, timeout: undefined, transfer: undefined } : undefined,
@@ -219,7 +225,7 @@ class CallStream implements StreamHandlers {
       transfer,
       delay,
       maxAttempts,
-      cancellable: signal !== undefined || onProgress !== undefined,
+      cancellable: (signal ?? onProgress ?? queueTimeout) !== undefined,
     });
   }
 
@@ -270,6 +276,19 @@ class CallStream implements StreamHandlers {
   over(): void {}
   fatal(): void {}
 
+  /** One check at the deadline is not enough: a task that waits in a worker may return to the queue later. */
+  private limitWait(index: number, ms: number): void {
+    const { clock, dispatcher } = this.pool;
+    if (this.deadlines.set(index, clock.now() + ms).size > 1) return;
+    this.deadlineChecks = interval(QUEUE_CHECK_MS, clock).subscribe(() => {
+      const now = clock.now();
+      const overdue = [...this.deadlines].filter(([, deadline]) => deadline <= now).map(([each]) => each);
+      if (overdue.length === 0) return;
+      const reason = new DOMException('the task did not start within its queueTimeout', 'TimeoutError');
+      dispatcher.cancelQueuedCalls(this.id, overdue, reason);
+    });
+  }
+
   private cancelOnAbort(signal: AbortSignal, index: number): void {
     const group = this.bySignal.get(signal);
     if (group) return void group.indices.add(index);
@@ -302,6 +321,7 @@ class CallStream implements StreamHandlers {
     const call = this.calls.get(index);
     if (!call) return undefined;
     this.calls.delete(index);
+    if (this.deadlines.delete(index) && this.deadlines.size === 0) this.deadlineChecks?.unsubscribe();
     this.owner.pending--;
     const group = call.signal && this.bySignal.get(call.signal);
     if (group?.indices.delete(index) && group.indices.size === 0) {

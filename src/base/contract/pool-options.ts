@@ -707,6 +707,12 @@ export interface TaskOptions<T = unknown> {
    */
   readonly delay?: number | undefined;
   /**
+   * Milliseconds from the call within which the task should start, above 0. If it is in the queue after that, it is
+   * dropped, and `run` rejects with a `DOMException` named `TimeoutError`. Running tasks and retries are not affected.
+   * It is checked every 25 ms. Default: no limit.
+   */
+  readonly queueTimeout?: number | undefined;
+  /**
    * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error.
    * Default: reports are dropped.
    */

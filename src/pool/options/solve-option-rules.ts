@@ -173,6 +173,7 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   key: value,
   priority: or(need('a finite number', Number.isFinite)),
   delay: or(nonNegativeMs),
+  queueTimeout: or(milliseconds),
   maxAttempts: or(whole(1)),
   onProgress: or(callable()),
 });

@@ -529,7 +529,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, onProgress',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxAttempts, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -540,7 +540,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, maxAttempts, onProgress: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxAttempts, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);

@@ -1,10 +1,8 @@
 import { noop } from 'rxjs';
 import type { Broker, Delivery } from './broker.js';
 import { HEARTBEAT_MS, type MachineStatus, type Reply, type Report } from './protocol.js';
-import type { Job, JobOutcome, Runner } from './runner.js';
+import { type Job, type JobOutcome, MAX_WAIT_MS, type Runner } from './runner.js';
 
-/** Tasks that have not started after this time are given back, so that other machines can run them. */
-const MAX_WAIT_MS = 100;
 const RETRY_MS = 250;
 /** A chunk for other machines keeps coming back while they are busy, so its delay grows by this much each time. */
 const REDELIVERY_STEP_MS = 10;
@@ -115,7 +113,7 @@ export class HeldChunk {
     else if (outcome.type === 'failure') this.unreported.failures.push(outcome.failure);
     else {
       this.unreported.returned.push(id);
-      this.host.backOff(HEARTBEAT_MS);
+      if (outcome.type === 'rejected') this.host.backOff(HEARTBEAT_MS);
     }
     this.forget(id);
   }

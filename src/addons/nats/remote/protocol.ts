@@ -37,7 +37,7 @@ export interface MachineStatus {
   readonly slots: number;
   /** Number of tasks that it would like in one chunk. */
   readonly chunkSize: number;
-  /** Of its finished tasks, the one that started last has succeeded. */
+  /** It has started and solved a task since its last failure. */
   readonly isHealthy: boolean;
 }
 

@@ -66,6 +66,7 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
     ],
   ],
   ['pass it to serve() on each machine', ['timeout', 'maxAttempts']],
+  ['cancel the call with its signal instead', ['queueTimeout']],
   ['call it on the pool of each machine', ['broadcast']],
   ['values are always cloned, so send plain data', ['serializer', 'transfer', 'transferTask']],
   ['a remote task sends one result and nothing else', ['onProgress', 'rerun']],

@@ -5,17 +5,17 @@ import { packError, packValue, type WireFailure, type WireResult, type WireTask 
 
 /** Target running time of a chunk: long enough to amortize its messages. */
 const CHUNK_MS = 20;
-const MAX_CHUNK_SIZE = 256;
-/** Below this running time, the round trip to a worker dominates, so each slot is given several tasks at once. */
-const TINY_TASK_MS = 2;
-/** Kept small, because tasks inside the pool cannot be given back if they turn out to be long. */
-const TINY_TASKS_PER_SLOT = 2;
+const MAX_CHUNK_SIZE = 512;
+/** Tasks that have not started after this time are given back, so that other machines can run them. */
+export const MAX_WAIT_MS = 100;
 
-export type Run = (task: unknown, options: Pick<TaskOptions, 'solver' | 'signal'>) => Promise<unknown>;
+export type Run = (task: unknown, options: Pick<TaskOptions, 'solver' | 'signal' | 'queueTimeout'>) => Promise<unknown>;
 
 export type JobOutcome =
   | { readonly type: 'result'; readonly result: WireResult }
   | { readonly type: 'failure'; readonly failure: WireFailure }
+  /** The task has waited in the pool for `MAX_WAIT_MS` without starting. */
+  | { readonly type: 'overdue' }
   /** The pool could not run the task, which is no fault of the task. */
   | { readonly type: 'rejected' };
 
@@ -25,10 +25,10 @@ export interface Job {
   settle(outcome: JobOutcome): void;
 }
 
-/** Feeds a machine's pool as its slots become free. Until then a task waits here, where it can still be given back. */
+/** Feeds a machine's pool with as many tasks as it can start soon, and measures how long they take. */
 export class Runner {
   slots = 1;
-  /** How the task ended that, of all finished ones, started last. */
+  /** A result counts only if its task was submitted after the last error. It might predate a fault otherwise. */
   lastOutcome: JobOutcome['type'] | undefined;
   private latestChunkSize = 1;
   private readonly waiting = new Set<Job>();
@@ -39,8 +39,7 @@ export class Runner {
   private runTime = Infinity;
   private sample = { tasks: 0, ms: 0 };
   private canQueueInPool = true;
-  private started = 0;
-  private latestFinished = 0;
+  private errors = 0;
   private readonly run: Run;
 
   constructor(run: Run) {
@@ -54,7 +53,7 @@ export class Runner {
 
   /** Number of further chunks that could start soon. */
   get demand(): number {
-    const tasks = this.slots + this.tasksPerChunk - this.running.size - this.waiting.size;
+    const tasks = this.slots + 2 * this.tasksPerChunk - this.running.size - this.waiting.size;
     // One small chunk must not cause a fetch of many that turn out to be full.
     return Math.ceil(tasks / Math.max(this.latestChunkSize, this.tasksPerChunk / 2));
   }
@@ -70,7 +69,7 @@ export class Runner {
     this.fill();
   }
 
-  /** Takes back a job that has waited too long. Returns false if it has started. */
+  /** Takes back a job that has waited too long. Returns false if the pool has it. */
   withdraw(job: Job): boolean {
     if (!this.waiting.delete(job)) return false;
     this.runTime = Infinity;
@@ -94,9 +93,10 @@ export class Runner {
   }
 
   private fill(): void {
-    const perSlot = this.runTime < TINY_TASK_MS && this.canQueueInPool ? TINY_TASKS_PER_SLOT : 1;
+    // The pool can only batch short tasks if it has a queue of them.
+    const limit = this.slots + (this.canQueueInPool ? this.tasksPerChunk : 0);
     for (const job of this.waiting) {
-      if (this.running.size >= this.slots * perSlot) return;
+      if (this.running.size >= limit) return;
       this.waiting.delete(job);
       void this.start(job);
     }
@@ -104,16 +104,15 @@ export class Runner {
 
   private async start(job: Job): Promise<void> {
     const controller = this.controllers.pop() ?? new AbortController();
-    const position = ++this.started;
+    const errorsBefore = this.errors;
     this.running.set(job, controller);
     const outcome = await this.solve(job.task, controller.signal);
     if (this.running.delete(job)) {
       this.controllers.push(controller);
-      // A task that began before the machine broke says nothing about its health.
-      if (position > this.latestFinished) {
-        this.latestFinished = position;
+      if (outcome.type === 'failure' || outcome.type === 'rejected') {
+        this.errors++;
         this.lastOutcome = outcome.type;
-      }
+      } else if (outcome.type === 'result' && this.errors === errorsBefore) this.lastOutcome = 'result';
       job.settle(outcome);
     }
     this.fill();
@@ -133,11 +132,16 @@ export class Runner {
       // The caller's pool wraps what the solver threw in a `TaskError` of its own.
       if (error instanceof TaskError) return failure(error.name === 'TaskError' ? error.cause : error);
       if (error instanceof OptionError && error.option === 'solver') return failure(error);
+      if (error instanceof DOMException && error.name === 'TimeoutError') {
+        this.runTime = Infinity;
+        return { type: 'overdue' };
+      }
       if (error instanceof QueueFullError) this.canQueueInPool = false;
       return { type: 'rejected' };
     };
+    const queueTimeout = tasksInSlot > 1 ? MAX_WAIT_MS : undefined;
     try {
-      return await this.run(unpack(value), { solver, signal }).then(onResult, onError);
+      return await this.run(unpack(value), { solver, signal, queueTimeout }).then(onResult, onError);
     } catch (cloneError) {
       return failure(cloneError);
     }

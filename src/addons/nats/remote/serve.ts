@@ -35,7 +35,7 @@ export interface PoolServer {
  * Runs the tasks of all `remote` workers with the same `name` in a pool. Call it on each machine. It starts at once,
  * reconnects after outages, and keeps the process alive until it is closed.
  *
- * **Backpressure** It fetches a task for each free slot of the pool, and about 20 ms of short tasks in advance. Tasks
+ * **Backpressure** It fetches a task for each free slot of the pool, and about 40 ms of short tasks in advance. Tasks
  * that have not started after 100 ms go to other machines.
  *
  * **Cancellation** A running task is aborted when its caller cancels it or has been disconnected for `ackWait`. Closing
@@ -57,8 +57,8 @@ export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): Pool
     timeout: or(milliseconds),
     maxAttempts: or(whole(1)),
   });
-  const runner = new Runner((task, { solver, signal }) =>
-    pool.run(task as never, { solver, signal, timeout, maxAttempts } as never),
+  const runner = new Runner((task, { solver, signal, queueTimeout }) =>
+    pool.run(task as never, { solver, signal, queueTimeout, timeout, maxAttempts } as never),
   );
   const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
   // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.
