@@ -19,7 +19,7 @@ export const LOADS = [
       { name: 'queue', system: 'queue', consumers: 1, baseline: 'bullmq', target: 3 },
       { name: 'remote', system: 'remote', consumers: 1, baseline: 'bullmq', target: 3 },
     ],
-    tasks: ({ system }, scale) => repeat({ bullmq: 10_000, queue: 40_000, remote: 100_000 }[system] * scale, 0),
+    tasks: ({ system }, scale) => repeat({ bullmq: 8_000, queue: 30_000, remote: 60_000 }[system] * scale, 0),
   },
   {
     ...SCALING,

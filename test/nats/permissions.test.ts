@@ -1,7 +1,7 @@
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { workerPool } from 'rearguard';
-import { openNatsQueue } from 'rearguard/nats';
+import { openPool, workerPool } from 'rearguard';
+import { openNatsQueue, remote, serve } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -40,6 +40,23 @@ async function expectNoSubscribe(user: string, subject: string): Promise<void> {
   const heard = new Promise((resolve) => nc.subscribe(subject, { callback: resolve }));
   expect(await heard).toMatchObject({ message: expect.stringContaining('Permissions Violation for Subscription') });
 }
+
+describe('remote with the permissions of the guide', () => {
+  it('solves small and large tasks', async () => {
+    const options = { connection: site.as('remote'), name: 'words' };
+    await using machine = openPool(worker, { size: 1 });
+    const server = serve(machine, options);
+    onTestFinished(() => server.close());
+    await using caller = openPool(remote(options));
+    for (const task of ['small', 'x'.repeat(5_000_000)]) expect(await caller.run(task)).toHaveLength(task.length);
+    expect(site.nodes[0]?.log.filter((line) => /Violation.*words/.test(line))).toEqual([]);
+  });
+
+  it.each([
+    ['remote', 'rearguard.remote.other.machines'],
+    ['remote', '$JS.API.STREAM.DELETE.RG_texts_TASKS'],
+  ])('%s may not publish to %s', expectNoPublish);
+});
 
 describe('a queue with the permissions of the guide', () => {
   const EMPTY = { waiting: 0, held: 0, dead: 0 };
